@@ -1,11 +1,15 @@
 package store
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/ringkv/ringkv/internal/kv/ring"
+)
 
 const (
 	// minChunk and maxChunk bound the size of a chunk in bytes. Chunks start
 	// small, so that a thousand nearly empty partitions cost little, and grow
-	// with the arena, so that about a fiftieth of it is an unused tail.
+	// with the arena, so that about a hundredth of it is unused tails.
 	minChunk = 4 << 10
 	maxChunk = 256 << 10
 	// A record above largeRecord gets a chunk of its own.
@@ -30,51 +34,84 @@ func (l location) offset() int   { return int(l&(1<<unitBits-1)) << 3 }
 type arena struct {
 	chunks []chunk  // by number; number 0 is never used
 	vacant []uint32 // numbers of chunks that were freed
-	open   uint32   // the chunk that takes new records; 0: none
+	groups groups   // has the chunks that take new records
 	held   int64    // bytes of all chunks
 	used   int64    // bytes of all records, dead or alive
 	live   int64    // bytes of all live records
 }
 
 type chunk struct {
-	data []byte // len: used; cap: size; nil: vacant
-	live int    // bytes of the live records
+	data  []byte // len: used; cap: size; nil: vacant, or given to another store
+	tally *tally // nil: none of its records has counted
+	live  int32  // bytes of the live records, in units of 8
 	// epoch is the snapshot epoch in which the chunk was made: a snapshot that
 	// is younger than the chunk may look into it.
 	epoch uint32
+	// lowest and highest bound the slots of its records.
+	lowest, highest uint16
+	group           uint8 // that it was opened for
 }
 
+func (c *chunk) liveBytes() int64 { return int64(c.live) << 3 }
+
+// record returns nil if the chunk was given to another store.
 func (a *arena) record(l location) record {
-	return record(a.chunks[l.chunk()].data[l.offset():])
+	if data := a.chunks[l.chunk()].data; data != nil {
+		return record(data[l.offset():])
+	}
+	return nil
 }
 
-// allocate makes room for a record and counts it as live.
-func (a *arena) allocate(size int, epoch uint32) (location, record) {
-	if size > largeRecord {
-		n := a.addChunk(size, epoch)
-		return a.carve(n, size)
-	}
-	if a.open == 0 || cap(a.chunks[a.open].data)-len(a.chunks[a.open].data) < size {
-		a.open = a.addChunk(max(a.nextChunk(), size), epoch)
-	}
-	return a.carve(a.open, size)
-}
+func (a *arena) isOpen(n uint32) bool { return a.groups.open[a.chunks[n].group] == n }
 
-func (a *arena) carve(n uint32, size int) (location, record) {
+// allocate makes room for a record of a slot and counts it as live; enter must follow. aside: it is
+// not to be handed over unseen.
+func (a *arena) allocate(size int, slot uint16, aside bool, epoch uint32) (location, record) {
+	group, lowest, highest := anySlot, uint16(0), uint16(ring.Slots-1)
+	if !aside {
+		group, lowest, highest = a.groups.of(slot), slot, slot
+	}
+	n := a.groups.open[group]
+	switch {
+	case size > largeRecord:
+		n = a.addChunk(size, epoch)
+	case n == 0 || cap(a.chunks[n].data)-len(a.chunks[n].data) < size:
+		n = a.addChunk(max(a.nextChunk(), size), epoch)
+		a.groups.open[group], a.chunks[n].group = n, uint8(group)
+	}
 	c := &a.chunks[n]
 	offset := len(c.data)
 	c.data = c.data[:offset+size]
-	c.live += size
+	c.live += int32(size >> 3)
+	c.lowest, c.highest = min(c.lowest, lowest), max(c.highest, highest)
 	a.used += int64(size)
 	a.live += int64(size)
 	return makeLocation(n, offset), record(c.data[offset:])
 }
 
-// nextChunk returns the size of the next chunk: up to a 16th of the arena, in steps
+// enter takes note of what a record says, and leave that it does not any more.
+func (a *arena) enter(l location, r record) {
+	if !r.isTallied() {
+		return
+	}
+	c := &a.chunks[l.chunk()]
+	if c.tally == nil {
+		c.tally = new(tally)
+	}
+	c.tally.add(r)
+}
+
+func (a *arena) leave(l location, r record) {
+	if r.isTallied() {
+		a.chunks[l.chunk()].tally.forget(r)
+	}
+}
+
+// nextChunk returns the size of the next chunk: up to a 32nd of what a group has, in steps
 // that Go's allocator has.
 func (a *arena) nextChunk() int {
 	size := minChunk
-	for size < maxChunk && int64(size) <= a.held/32 {
+	for size < maxChunk && int64(size*a.groups.count()) <= a.held/64 {
 		size *= 2
 	}
 	return size
@@ -104,26 +141,44 @@ func (a *arena) addChunk(size int, epoch uint32) uint32 {
 	if size > largeSize {
 		size = (size + pageSize - 1) &^ (pageSize - 1)
 	}
-	a.chunks[n] = chunk{data: make([]byte, 0, size), epoch: epoch}
+	a.chunks[n] = chunk{data: make([]byte, 0, size), epoch: epoch, lowest: ring.Slots}
 	a.held += int64(size)
 	return n
 }
 
 // release counts a record as dead and tells whether its chunk holds no live
 // record any more and can be freed.
-func (a *arena) release(l location, size int) (empty bool) {
-	c := &a.chunks[l.chunk()]
-	c.live -= size
+func (a *arena) release(l location, r record) (empty bool) {
+	a.leave(l, r)
+	c, size := &a.chunks[l.chunk()], r.size()
+	c.live -= int32(size >> 3)
 	a.live -= int64(size)
-	return c.live == 0 && l.chunk() != a.open
+	return c.live == 0 && !a.isOpen(l.chunk())
 }
 
 // free drops a chunk and returns its size.
 func (a *arena) free(n uint32) int {
 	size := cap(a.chunks[n].data)
-	a.held -= int64(size)
-	a.used -= int64(len(a.chunks[n].data))
-	a.chunks[n] = chunk{}
+	a.drop(n)
 	a.vacant = append(a.vacant, n)
 	return size
+}
+
+// drop forgets a chunk with all that is in it. Its number is not used again: the index may still have it.
+func (a *arena) drop(n uint32) {
+	c := &a.chunks[n]
+	a.held -= int64(cap(c.data))
+	a.used -= int64(len(c.data))
+	a.live -= c.liveBytes()
+	*c = chunk{}
+}
+
+// vacateAll lets new chunks have the numbers of all that were dropped.
+func (a *arena) vacateAll() {
+	a.vacant = a.vacant[:0]
+	for n := len(a.chunks) - 1; n > 0; n-- {
+		if a.chunks[n].data == nil {
+			a.vacant = append(a.vacant, uint32(n))
+		}
+	}
 }

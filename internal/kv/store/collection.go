@@ -46,6 +46,10 @@ func (c *Collection) roots() []tree.Root {
 // hasTrees tells whether what the key holds is more than its record.
 func (i Item) hasTrees() bool { return i.Kind != String && i.Value[0]&treesMask != 0 }
 
+func (r record) hasTrees() bool {
+	return Item{Kind: r.kind(), Value: r[r.keyStart()+r.keyLen():]}.hasTrees()
+}
+
 const (
 	treesMask = 3
 	markShift = 2

@@ -1,6 +1,9 @@
 package store
 
-import "github.com/ringkv/ringkv/internal/kv/wyhash"
+import (
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/wyhash"
+)
 
 // Arenas are compacted in small steps: every write that may leave garbage also
 // pays for a bounded piece of the work, so there is no pause and no goroutine.
@@ -42,7 +45,7 @@ func (s *Store) compactSome(written int) {
 		}
 		r := record(c.data[s.compact.offset:])
 		size := r.size()
-		s.moveIfLive(makeLocation(victim, s.compact.offset), r, size)
+		s.moveIfLive(makeLocation(victim, s.compact.offset), r)
 		budget -= size
 		if s.compact.victim != victim {
 			return // freed with its last live record
@@ -51,8 +54,8 @@ func (s *Store) compactSome(written int) {
 	}
 }
 
-// moveIfLive copies the record to the open chunk if the index points to it.
-func (s *Store) moveIfLive(l location, r record, size int) {
+// moveIfLive copies the record to an open chunk if the index points to it.
+func (s *Store) moveIfLive(l location, r record) {
 	tag := tagOf(wyhash.Sum64(r.key(), s.seed))
 	n := s.index.segmentOf(tag)
 	g := &s.index.segments[n]
@@ -60,13 +63,19 @@ func (s *Store) moveIfLive(l location, r record, size int) {
 		if g.slots[i].location() != l {
 			continue
 		}
-		to, room := s.arena.allocate(size, s.index.epoch)
-		copy(room, r[:size])
-		g = s.index.writable(n)
-		g.slots[i] = makeEntry(tag, to, g.slots[i].expires())
-		s.release(l, size)
+		moved := s.move(g.slots[i], r)
+		s.index.writable(n).slots[i] = moved
 		return
 	}
+}
+
+// move copies the record of an entry to an open chunk, and returns the entry that must take its place.
+func (s *Store) move(e entry, r record) entry {
+	to, room := s.arena.allocate(r.size(), ring.Slot(r.key()), r.hasTrees() || s.apart.has(r.key()), s.index.epoch)
+	copy(room, r[:r.size()])
+	s.arena.enter(to, r)
+	s.release(e.location(), r)
+	return makeEntry(e.tag(), to, e.expires())
 }
 
 // chooseVictim picks the chunk with the least live bytes in proportion, if there
@@ -80,10 +89,10 @@ func (s *Store) chooseVictim() bool {
 	best, bestLive := uint32(0), 1.0
 	for n := range a.chunks {
 		c := &a.chunks[n]
-		if c.data == nil || uint32(n) == a.open || s.index.isFrozen(c.epoch) {
+		if c.data == nil || a.isOpen(uint32(n)) || s.index.isFrozen(c.epoch) {
 			continue
 		}
-		if live := float64(c.live) / float64(len(c.data)); live < bestLive {
+		if live := float64(c.liveBytes()) / float64(len(c.data)); live < bestLive {
 			best, bestLive = uint32(n), live
 		}
 	}

@@ -16,7 +16,8 @@
 // The index is extendible hashing: the top bits of a key's hash choose a segment,
 // and a full segment splits in two. So growing costs one small split at a time,
 // and walking the segments in the order of their prefixes is a scan that no split
-// or merge can confuse.
+// or merge can confuse. Chunks have records of neighbouring slots, so that they can be handed
+// over whole when the partition is split.
 //
 // A Store does not lock itself. Callers hold its lock as each method says, and may
 // use slices that they got from it only while they hold the lock.

@@ -117,8 +117,8 @@ func (s *Store) expiredIn(g *segment, now int64, fn func(key []byte)) (found int
 		if !e.expires() {
 			continue
 		}
-		r := s.arena.record(e.location())
-		if s.apart.has(r.key()) {
+		r := s.ownRecord(e)
+		if r == nil {
 			continue
 		}
 		at := r.due()

@@ -27,10 +27,8 @@ func (s *Store) noteAllGone() {
 	}
 	for n := range s.index.segments {
 		for _, e := range s.index.segments[n].slots {
-			if e != 0 {
-				if r := s.arena.record(e.location()); !s.apart.has(r.key()) {
-					s.gone.note(wyhash.Sum64(r.key(), s.seed), r.version())
-				}
+			if r := s.ownRecord(e); r != nil {
+				s.gone.note(wyhash.Sum64(r.key(), s.seed), r.version())
 			}
 		}
 	}

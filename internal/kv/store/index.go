@@ -87,6 +87,36 @@ func (x *index) remove(n uint32, i int) {
 	}
 }
 
+// refill gives a segment other entries for some of its keys, and no others.
+func (x *index) refill(n uint32, entries []entry) {
+	g := &x.segments[n]
+	fresh := newSegment(min(slotsFor(len(entries)), len(g.slots)), g.depth, x.epoch)
+	fresh.soonest = g.soonest
+	for _, e := range entries {
+		fresh.insert(e)
+	}
+	x.count += fresh.count - g.count
+	x.slots += len(fresh.slots) - len(g.slots)
+	*g = fresh
+}
+
+// pack numbers the segments anew if many numbers are vacant, and tells whether it did.
+func (x *index) pack() bool {
+	if len(x.vacant) <= len(x.segments)/4 {
+		return false
+	}
+	packed := make([]segment, 0, len(x.segments)-len(x.vacant))
+	for i := 0; i < len(x.directory); {
+		g := x.segments[x.directory[i]]
+		for end := i + 1<<(x.depth-g.depth); i < end; i++ {
+			x.directory[i] = uint32(len(packed))
+		}
+		packed = append(packed, g)
+	}
+	x.segments, x.vacant = packed, nil
+	return true
+}
+
 func (x *index) resize(n uint32, slots int) {
 	g := &x.segments[n]
 	x.slots += slots - len(g.slots)

@@ -2,12 +2,16 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math/big"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
 // model is what a store should be: a map.
@@ -56,6 +60,7 @@ func requireSound(t require.TestingT, s *Store) {
 	x := &s.index
 	require.Len(t, x.directory, 1<<x.depth)
 	keys, slots := 0, 0
+	tallies := make([]tally, len(s.arena.chunks))
 	seen := map[uint32]bool{}
 	for i := 0; i < len(x.directory); {
 		n := x.directory[i]
@@ -77,6 +82,18 @@ func requireSound(t require.TestingT, s *Store) {
 			}
 			count++
 			r := s.arena.record(e.location())
+			if r == nil {
+				require.False(t, s.HasPruned())
+				continue
+			}
+			tallies[e.location().chunk()].add(r)
+			c, slot := &s.arena.chunks[e.location().chunk()], ring.Slot(r.key())
+			if slot < c.lowest || slot > c.highest || r.hasTrees() && c.highest-c.lowest != ring.Slots-1 {
+				bad++
+			}
+			if s.apart.has(r.key()) {
+				continue // nobody looks after its time
+			}
 			if x.segmentOf(e.tag()) != n || r.expires() != e.expires() {
 				bad++
 			}
@@ -89,6 +106,7 @@ func requireSound(t require.TestingT, s *Store) {
 		keys, slots = keys+count, slots+len(g.slots)
 		i += span
 	}
+	require.True(t, slices.EqualFunc(tallies, s.arena.chunks, func(counted tally, c chunk) bool { return counted == *cmp.Or(c.tally, &tally{}) }))
 	require.Equal(t, x.count, keys)
 	require.Equal(t, x.slots, slots)
 	require.Equal(t, len(x.segments)-len(x.vacant), len(seen))
@@ -96,7 +114,7 @@ func requireSound(t require.TestingT, s *Store) {
 	var held, used, live int64
 	for i := range s.arena.chunks {
 		c := &s.arena.chunks[i]
-		held, used, live = held+int64(cap(c.data)), used+int64(len(c.data)), live+int64(c.live)
+		held, used, live = held+int64(cap(c.data)), used+int64(len(c.data)), live+c.liveBytes()
 	}
 	require.Equal(t, []int64{held, used, live}, []int64{s.arena.held, s.arena.used, s.arena.live})
 }

@@ -71,13 +71,10 @@ func (s *treeNodes) Edit(id uint32) []byte {
 	return body
 }
 
-// leave takes note that the store does not need memory of an epoch any more, which others may.
+// leave takes note that the store does not need memory of an epoch any more, which a snapshot may.
 func (s *treeNodes) leave(epoch uint32, bytes int) {
-	switch {
-	case s.index.isFrozen(epoch):
+	if s.index.isFrozen(epoch) {
 		s.pinned += int64(bytes)
-	case epoch < s.index.lent:
-		s.borrowed = max(0, s.borrowed-int64(bytes))
 	}
 }
 
@@ -186,6 +183,7 @@ func (s *Store) Reclaim(limit int) (more bool) {
 				s.doomed = append(s.doomed, doomed{child, d.height - 1})
 			}
 		}
+		s.reclaimed(len(keeper.Node(d.node)))
 		keeper.Free(d.node)
 	}
 	if len(s.doomed) == 0 {

@@ -57,7 +57,7 @@ func (s *Store) Restore(r io.Reader) error {
 	if s.history != nil {
 		s.KeepHistory(s.history.limit)
 	}
-	s.slots, s.apart, s.borrowed = fresh.slots, apart{own: s.apart.own}, 0
+	s.slots, s.apart = fresh.slots, apart{own: s.apart.own}
 	s.seed, s.revision, s.gone, s.answers, s.users, s.annex = fresh.seed, fresh.revision, fresh.gone, fresh.answers, fresh.users, fresh.annex
 	s.ended, s.born = 0, fresh.revision
 	return nil

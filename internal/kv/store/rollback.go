@@ -45,7 +45,6 @@ type contents struct {
 	databases   databases
 	slots       slotCounts
 	apart       apart
-	borrowed    int64
 }
 
 // Begin has the store remember what changes replace, until Commit or Rollback. All three, and what
@@ -69,7 +68,7 @@ func (s *Store) Rollback() {
 	if c := b.cleared; c != nil {
 		s.index, s.arena, s.compact, s.expiry = c.index, c.arena, c.compact, c.expiry
 		s.nodes, s.doomed, s.collections, s.pinned = c.nodes, c.doomed, c.collections, c.pinned
-		s.databases, s.slots, s.apart, s.borrowed = c.databases, c.slots, c.apart, c.borrowed
+		s.databases, s.slots, s.apart = c.databases, c.slots, c.apart
 	}
 	s.doomed = s.doomed[:b.doomed]
 	for _, n := range b.nodes {
@@ -114,7 +113,7 @@ func (b *rollback) noteGone(g *gone) {
 func (b *rollback) noteClear(s *Store) {
 	b.noteGone(&s.gone)
 	if b.cleared == nil {
-		b.cleared = &contents{s.index, s.arena, s.compact, s.expiry, s.nodes, s.doomed, s.collections, s.pinned, s.databases, s.slots, s.apart, s.borrowed}
+		b.cleared = &contents{s.index, s.arena, s.compact, s.expiry, s.nodes, s.doomed, s.collections, s.pinned, s.databases, s.slots, s.apart}
 	}
 	b.freed = nil
 }

@@ -14,11 +14,11 @@ func (s *Store) At(place uint64) (key []byte, item Item, ok bool) {
 	at, slot := place/uint64(x.widest), place%uint64(x.widest)
 	g := &x.segments[x.directory[at]]
 	// A segment counts where the directory names it first.
-	if at&(1<<(x.depth-g.depth)-1) != 0 || slot >= uint64(len(g.slots)) || g.slots[slot] == 0 {
+	if at&(1<<(x.depth-g.depth)-1) != 0 || slot >= uint64(len(g.slots)) {
 		return nil, Item{}, false
 	}
-	r := s.arena.record(g.slots[slot].location())
-	if s.apart.has(r.key()) {
+	r := s.ownRecord(g.slots[slot])
+	if r == nil {
 		return nil, Item{}, false
 	}
 	return r.key(), r.item(), true

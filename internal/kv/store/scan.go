@@ -25,11 +25,7 @@ func (s *Store) Scan(cursor uint64, count int, fn func(key []byte, item Item) bo
 				continue
 			}
 			seen++
-			r := s.arena.record(e.location())
-			if s.apart.has(r.key()) {
-				continue
-			}
-			if !fn(r.key(), r.item()) {
+			if r := s.ownRecord(e); r != nil && !fn(r.key(), r.item()) {
 				return cursor
 			}
 		}

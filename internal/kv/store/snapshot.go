@@ -156,8 +156,7 @@ func (p *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	room := make([]byte, 0, 4<<10) // see itemIn
 	for _, slots := range p.segments {
 		for _, e := range slots {
-			if e != 0 {
-				l := e.location()
+			if l := e.location(); e != 0 && p.chunks[l.chunk()] != nil {
 				if r := record(p.chunks[l.chunk()][l.offset():]); !p.apart.has(r.key()) {
 					p.writeRecord(b, r, room)
 				}

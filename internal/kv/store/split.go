@@ -7,21 +7,32 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// A store gives a part of its keys to a new one in no time: at first both have everything, in the same
-// memory, and each sees only what is its own. What both have is copied before either changes it, as for
-// a snapshot, but for good. The rest goes step by step, by Prune. Nobody can tell from outside: what is
-// not its own counts for nothing, is in no snapshot and in no Hash.
+// A store gives a part of its keys to a new one in no time. Each takes the chunks that have records of its slots; see
+// groups. Both have the whole index at first, the nodes of all trees and the few chunks with records of both, in the same
+// memory. That is copied before either changes it, as for a snapshot, but for good, and Prune takes out step by step what is
+// the other's. Nobody can tell from outside: what is not a store's own counts for nothing, is in no snapshot and in no Hash.
 
 // apart is what a store has of the other part.
 type apart struct {
 	own   ring.Range // the slots whose keys are the store's own
 	keys  int        // how many others there are
-	bytes int64      // about what they take
+	bytes int64      // about what they take of chunks and nodes that the store still has
 	next  uint32     // the segment where Prune goes on
 }
 
 // has tells whether a key is not the store's own.
 func (a *apart) has(key []byte) bool { return a.keys > 0 && !a.own.Has(ring.Slot(key)) }
+
+// ownRecord returns the record of an entry, or nil if the entry is empty or another store's.
+func (s *Store) ownRecord(e entry) record {
+	if e == 0 {
+		return nil
+	}
+	if r := s.arena.record(e.location()); r != nil && !s.apart.has(r.key()) {
+		return r
+	}
+	return nil
+}
 
 // SetSlots says which slots the store is for, and how often it was split. It needs the lock for writing.
 func (s *Store) SetSlots(own ring.Range, splits int) { s.apart.own, s.splits = own, splits }
@@ -38,8 +49,7 @@ type slotCounts [ring.Slots / slotsInPage]*[slotsInPage]uint32
 
 const slotsInPage = 256
 
-func (c *slotCounts) add(key []byte, n int) {
-	slot := ring.Slot(key)
+func (c *slotCounts) add(slot uint16, n int) {
 	page := &c[slot/slotsInPage]
 	if *page == nil {
 		*page = new([slotsInPage]uint32)
@@ -77,6 +87,11 @@ func (s *Store) Split(own, others ring.Range, into uint32) *Store {
 	if s.history != nil {
 		s.history.note(ChangeSplit, String, s.revision, nil, nil, int64(into))
 	}
+	// Snapshots and the stores of earlier splits may look into chunks that are older.
+	unseen := s.index.lent
+	if s.index.shared > 0 {
+		unseen = s.index.epoch
+	}
 	s.index.epoch++
 	s.index.lent = s.index.epoch
 	s.compact.victim, s.compact.notBefore = 0, 0
@@ -86,21 +101,20 @@ func (s *Store) Split(own, others ring.Range, into uint32) *Store {
 		collections: s.collections, databases: s.databases, slots: s.slots.clone(),
 		apart: s.apart, // what is left of the last split
 	}
-	t.borrowed = t.arena.held + t.nodes.held
 	t.expiry.position, t.expiry.sweep = 0, noExpiry
 	t.annex.takeFrom(&s.annex, Scripts, Libraries, Settings, Evaluated)
 	if s.history != nil {
 		t.KeepHistory(s.history.limit)
 	}
-	s.keep(own)
-	t.keep(others)
+	s.keep(own, unseen)
+	t.keep(others, unseen)
 	s.splits++
 	return t
 }
 
-// keep makes only the keys in some slots the store's own.
-func (s *Store) keep(own ring.Range) {
-	before, bytes, left := s.Len(), s.Bytes(), s.apart.keys
+// keep makes only the keys in some slots the store's own. Nobody else has looked into chunks from epoch unseen on.
+func (s *Store) keep(own ring.Range, unseen uint32) {
+	before, bytes := s.Len(), s.Bytes()
 	for slot := range ring.Slots {
 		if page := s.slots[slot/slotsInPage]; page != nil && !own.Has(uint16(slot)) {
 			s.apart.keys += int(page[slot%slotsInPage])
@@ -115,64 +129,36 @@ func (s *Store) keep(own ring.Range) {
 		}
 	}
 	s.apart.own, s.apart.next = own, 0
-	if before > 0 {
-		s.apart.bytes += int64(float64(bytes) * float64(s.apart.keys-left) / float64(before))
-	}
+	alone := s.keepChunks(own, unseen)
+	// Of the rest it has about as much as it has of the keys.
+	share := int64(float64(bytes) * float64(s.Len()) / float64(max(before, 1)))
+	s.apart.bytes = max(0, s.arena.live+s.nodes.used-max(share, alone))
+	s.arena.groups = groupsOf(own)
+	s.arena.groups.fit(s.Len(), s.arena.live)
+	s.endPruning()
 }
 
-// HasPruned tells whether there is nothing for Prune. It needs the lock for reading.
-func (s *Store) HasPruned() bool { return s.apart.keys == 0 }
-
-// Prune looks at some so many keys, gives back those that belong to another store since Split, and tells whether
-// there are more. It needs the lock for writing.
-func (s *Store) Prune(limit int) (more bool) {
-	for limit > 0 && s.apart.keys > 0 {
-		if int(s.apart.next) >= len(s.index.segments) {
-			s.apart.next = 0 // what was written meanwhile has moved some to where it had been
-		}
-		limit -= 1 + s.pruneSegment(s.apart.next)
-		s.apart.next++
-	}
-	if s.apart.keys == 0 {
-		s.apart = apart{own: s.apart.own}
-	}
-	return s.apart.keys > 0
-}
-
-// pruneSegment is Prune for one segment. It returns how many keys it has looked at.
-func (s *Store) pruneSegment(n uint32) (looked int) {
-	for i := 0; i < len(s.index.segments[n].slots); {
-		g := &s.index.segments[n]
-		e := g.slots[i]
-		if e == 0 {
-			i++
-			continue
-		}
-		looked++
-		r := s.arena.record(e.location())
-		if !s.apart.has(r.key()) {
-			i++
-			continue
-		}
-		slots, size := len(g.slots), r.size()
-		if !ring.IsMarked(r.key()) {
-			s.expiry.forget(r.expireAt())
-		}
-		if r.kind() != String {
-			s.collections[r.kind()]--
-			s.doomTrees(r)
-		}
-		s.index.remove(n, i) // which puts another one into its place, perhaps
-		s.noteMove(&s.index.segments[s.index.segmentOf(e.tag())])
-		s.release(e.location(), size)
-		s.apart.keys--
-		s.apart.bytes = max(0, s.apart.bytes-int64(size))
-		s.tidy(size)
-		if len(s.index.segments[n].slots) != slots {
-			i = 0 // it was made smaller, or joined with another one
+// keepChunks drops the chunks without records of some slots, and returns the live bytes of those that have no others.
+func (s *Store) keepChunks(own ring.Range, unseen uint32) (alone int64) {
+	for n := range s.arena.chunks {
+		switch c := &s.arena.chunks[n]; {
+		case c.data == nil:
+		case c.isOutside(own):
+			if c.tally != nil {
+				s.expiry.subtract(&c.tally.times)
+				for kind, count := range c.tally.collections {
+					s.collections[kind] -= int(count)
+				}
+			}
+			s.arena.drop(uint32(n))
+		case c.isWithin(own):
+			alone += c.liveBytes()
+			if c.epoch >= unseen {
+				c.epoch = s.index.epoch // its records can be changed where they are
+			}
 		}
 	}
-	return looked
+	return alone
 }
 
 // clone returns an index that shares the slots of its segments with this one.
@@ -183,10 +169,15 @@ func (x *index) clone() index {
 	return c
 }
 
-// clone returns an arena with the same chunks. New records go elsewhere.
+// clone returns an arena with the same chunks.
 func (a *arena) clone() arena {
 	c := *a
-	c.chunks, c.vacant, c.open = slices.Clone(a.chunks), slices.Clone(a.vacant), 0
+	c.chunks, c.vacant = slices.Clone(a.chunks), slices.Clone(a.vacant)
+	for n := range c.chunks {
+		if t := c.chunks[n].tally; t != nil {
+			c.chunks[n].tally = new(*t)
+		}
+	}
 	return c
 }
 

@@ -16,7 +16,9 @@ import (
 // TestHalvesOfAStoreAreStoresOfTheirOwn splits a store and goes on with both halves, each beside a store
 // that never had anything else.
 func TestHalvesOfAStoreAreStoresOfTheirOwn(t *testing.T) {
+	defer func(was int) { groupRecords = was }(groupRecords)
 	rapid.Check(t, func(t *rapid.T) {
+		groupRecords = rapid.SampledFrom([]int{2, 50, 8192}).Draw(t, "groupRecords")
 		keys := rapid.SampledFrom([]int{10, 300, 1000}).Draw(t, "keys")
 		name := func(i int) []byte {
 			if i%7 == 0 { // the slot of database 1 is in the first half, that of 9 in the second
@@ -50,14 +52,18 @@ func TestHalvesOfAStoreAreStoresOfTheirOwn(t *testing.T) {
 		lower, upper := ring.AllSlots.Halves()
 		halves := [2]*Store{s}
 		frozen := s.Snapshot()
+		var before bytes.Buffer
+		_, err := frozen.WriteTo(&before)
+		require.NoError(t, err)
+		inUse := rapid.Bool().Draw(t, "a snapshot is in use")
+		if !inUse {
+			frozen.Release()
+		}
 		halves[1] = s.Split(lower, upper, 1)
 		var whole [2]*Store // what each half must be like
 		for n, own := range []ring.Range{lower, upper} {
-			var b bytes.Buffer
-			_, err := frozen.WriteTo(&b)
-			require.NoError(t, err)
 			whole[n] = New(0)
-			_, err = Distribute(&b, func(key []byte) *Store {
+			_, err = Distribute(bytes.NewReader(before.Bytes()), func(key []byte) *Store {
 				if own.Has(ring.Slot(key)) {
 					return whole[n]
 				}
@@ -66,7 +72,6 @@ func TestHalvesOfAStoreAreStoresOfTheirOwn(t *testing.T) {
 			require.NoError(t, err)
 			whole[n].revision, whole[n].gone = twin.revision+1, twin.gone
 		}
-		frozen.Release()
 		alike := func(n int) {
 			require.Equal(t, whole[n].Hash(), halves[n].Hash())
 			require.Equal(t, whole[n].Len(), halves[n].Len())
@@ -97,7 +102,7 @@ func TestHalvesOfAStoreAreStoresOfTheirOwn(t *testing.T) {
 			default:
 				i := rapid.IntRange(0, keys-1).Draw(t, "key")
 				if [2]ring.Range{lower, upper}[n].Has(ring.Slot(name(i))) {
-					v := bytes.Repeat([]byte{byte(i)}, rapid.SampledFrom([]int{1, 3, 40}).Draw(t, "length"))
+					v := bytes.Repeat([]byte{byte(i + 1)}, rapid.SampledFrom([]int{1, 3, 40}).Draw(t, "length"))
 					for _, s := range []*Store{halves[n], whole[n]} {
 						s.Set(name(i), v, 0)
 					}
@@ -113,14 +118,27 @@ func TestHalvesOfAStoreAreStoresOfTheirOwn(t *testing.T) {
 			requireSound(t, half)
 			alike(n)
 			require.Equal(t, whole[n].Len(), half.index.count)
-			require.Equal(t, whole[n].expiry.count, half.expiry.count)
+			require.Equal(t, whole[n].expiry.times, half.expiry.times)
+			require.Equal(t, whole[n].collections, half.collections)
+			for half.Reclaim(100) {
+			}
+			require.Equal(t, whole[n].arena.live, half.arena.live)
+			require.Equal(t, half.arena.live+half.nodes.used, half.Bytes())
+		}
+		if inUse {
+			var after bytes.Buffer
+			_, err := frozen.WriteTo(&after)
+			require.NoError(t, err)
+			require.True(t, bytes.Equal(before.Bytes(), after.Bytes()), "the snapshot has changed")
 		}
 	})
 }
 
 // TestAStoreIsSplitAgainAndAgain before it has given back what went to others.
 func TestAStoreIsSplitAgainAndAgain(t *testing.T) {
+	defer func(was int) { groupRecords = was }(groupRecords)
 	for try := range 100 {
+		groupRecords = 1 + try%20
 		rnd := rand.New(rand.NewPCG(uint64(try), 1))
 		s := New(rnd.Uint64())
 		for i := range 60 {
@@ -138,6 +156,7 @@ func TestAStoreIsSplitAgainAndAgain(t *testing.T) {
 				}
 				require.Equal(t, n, h.Len(), "%v try %d", own, try)
 				total += h.Len()
+				requireSound(t, h)
 				seen := 0
 				for c, more := uint64(0), true; more; more = c != 0 {
 					c = h.Scan(c, 10, func([]byte, Item) bool { seen++; return true })
@@ -181,6 +200,41 @@ func TestAStoreIsSplitAgainAndAgain(t *testing.T) {
 	}
 }
 
+// TestALargeStoreIsSplitWithoutCopying five times over, as when three nodes become five: that takes little
+// memory, and far less work than to look at each key each time.
+func TestALargeStoreIsSplitWithoutCopying(t *testing.T) {
+	const keys, rounds, step, listOfChunks = 600_000, 5, 100, 300 << 10
+	first := New(1)
+	for i := range keys {
+		first.Set(fmt.Append(nil, "key-", i), make([]byte, 40), int64(i%2*i))
+	}
+	before, wholeData := first.MemoryBytes(), first.Bytes()
+	stores, looks := map[ring.Range]*Store{ring.AllSlots: first}, 0
+	for range rounds {
+		halves := map[ring.Range]*Store{}
+		for own, s := range stores {
+			lower, upper := own.Halves()
+			halves[lower], halves[upper] = s, s.Split(lower, upper, 1)
+		}
+		stores = halves
+		for _, s := range stores {
+			for looks += step; s.Prune(step); looks += step {
+			}
+		}
+	}
+	var count, expiring int
+	var memory, data int64
+	for _, s := range stores {
+		requireSound(t, s)
+		count, expiring, memory, data = count+s.Len(), expiring+s.expiry.count, memory+s.MemoryBytes(), data+s.Bytes()
+	}
+	require.Equal(t, []int{keys, keys / 2}, []int{count, expiring})
+	require.Equal(t, wholeData, data)
+	t.Logf("memory: %d bytes before, %d after; work of %d looks at a key", before, memory, looks)
+	require.Less(t, float64(memory), 1.5*float64(before))
+	require.Less(t, looks, 2*keys*rounds/4)
+}
+
 // addMembers makes a key hold a set, large ones in a tree.
 func addMembers(s *Store, key []byte, from, count int) {
 	c := Collection{}
@@ -192,18 +246,22 @@ func addMembers(s *Store, key []byte, from, count int) {
 	s.Put(key, List, &c, 0)
 }
 
+// BenchmarkSplit is until both halves have only their own keys.
 func BenchmarkSplit(b *testing.B) {
 	for _, keys := range []int{10_000, 1_000_000} {
 		b.Run(fmt.Sprint(keys), func(b *testing.B) {
-			s := New(1)
-			for i := range keys {
-				s.Set(fmt.Append(nil, "key-", i), make([]byte, 64), 0)
-			}
 			lower, upper := ring.AllSlots.Halves()
-			b.ResetTimer()
 			for b.Loop() {
-				s.Split(lower, upper, 1)
-				s.apart = apart{}
+				b.StopTimer()
+				s := New(1)
+				for i := range keys {
+					s.Set(fmt.Append(nil, "key-", i), make([]byte, 64), 0)
+				}
+				b.StartTimer()
+				for _, half := range []*Store{s.Split(lower, upper, 1), s} {
+					for half.Prune(1000) {
+					}
+				}
 			}
 		})
 	}

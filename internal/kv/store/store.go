@@ -76,12 +76,10 @@ type Store struct {
 	databases   databases
 	slots       slotCounts
 	apart       apart
-	splits      int // see Split
-	// borrowed is the bytes that another store counts; see Split.
-	borrowed int64
-	scratch  []byte   // for Put
-	rooms    [][]byte // for Room
-	short    []byte   // for appendShort
+	splits      int      // see Split
+	scratch     []byte   // for Put
+	rooms       [][]byte // for Room
+	short       []byte   // for appendShort
 }
 
 // New returns an empty store. The seed keys the hash function, so that clients
@@ -147,7 +145,7 @@ func (s *Store) remove(n uint32, i int, r record, hash uint64, moved bool) {
 	if key := r.key(); ring.IsMarked(key) {
 		s.databases.noteGone(key, r.expireAt())
 	} else {
-		s.slots.add(key, -1)
+		s.slots.add(ring.Slot(key), -1)
 	}
 	if r.kind() != String {
 		s.collections[r.kind()]--
@@ -159,12 +157,15 @@ func (s *Store) remove(n uint32, i int, r record, hash uint64, moved bool) {
 	l := e.location()
 	s.index.remove(n, i)
 	s.noteMove(&s.index.segments[s.index.segmentOf(e.tag())])
-	s.release(l, size)
+	s.release(l, r)
 	s.tidy(size)
 }
 
 // tidy does a piece of the work that changes leave behind, as fits one of so many bytes.
 func (s *Store) tidy(written int) {
+	if s.arena.groups.fit(s.Len(), s.arena.live) {
+		s.compact.notBefore = 0
+	}
 	s.compactSome(written)
 	if len(s.doomed) > 0 && s.rollback == nil {
 		s.Reclaim(reclaimStep)
@@ -191,7 +192,7 @@ func (s *Store) clear(of []byte) {
 	s.index.segments[0].epoch = epoch
 	s.arena, s.compact, s.expiry = arena{}, compaction{}, newExpiry()
 	s.nodes, s.doomed, s.collections, s.databases = nodes{}, nil, [kinds]int{}, databases{}
-	s.slots, s.apart, s.borrowed = slotCounts{}, apart{own: s.apart.own}, 0
+	s.slots, s.apart = slotCounts{}, apart{own: s.apart.own}
 }
 
 // Len returns the number of keys, expired ones included. It needs the lock for
@@ -212,8 +213,8 @@ func ItemBytes(key []byte, it Item) int {
 // dead records, free room, index, answers, history, and what snapshots keep alive. It
 // needs the lock for reading.
 func (s *Store) MemoryBytes() int64 {
-	return max(0, s.arena.held-s.borrowed) + s.pinned + s.index.bytes() + int64(cap(s.arena.chunks))*48 +
-		s.answers.memory() + s.history.held() + int64(len(s.users.document)) + s.annex.bytes + s.nodes.bytes() + s.slots.memory()
+	return max(0, s.arena.held+s.nodes.bytes()-s.apart.bytes) + s.pinned + s.index.bytes() + int64(cap(s.arena.chunks))*48 +
+		s.answers.memory() + s.history.held() + int64(len(s.users.document)) + s.annex.bytes + s.slots.memory()
 }
 
 // Revision returns a number that every Set, every Delete of a present key and
@@ -232,11 +233,8 @@ func (s *Store) Hash() uint64 {
 	}
 	for n := range s.index.segments {
 		for _, e := range s.index.segments[n].slots {
-			if e == 0 {
-				continue
-			}
-			r := s.arena.record(e.location())
-			if s.apart.has(r.key()) {
+			r := s.ownRecord(e)
+			if r == nil {
 				continue
 			}
 			it := r.item()
@@ -278,7 +276,7 @@ func (s *Store) find(key []byte, hash uint64) (n uint32, i int, r record) {
 		if e.tag() != tag {
 			continue
 		}
-		if r = s.arena.record(e.location()); bytes.Equal(r.key(), key) {
+		if r = s.arena.record(e.location()); r != nil && bytes.Equal(r.key(), key) {
 			return n, i, r
 		}
 	}
@@ -306,16 +304,15 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 	s.expiry.add(expireAt)
 	if ring.IsMarked(key) {
 		s.databases.noteSet(key, old, expireAt)
-	} else if old == nil {
-		s.slots.add(key, 1)
 	}
 	if kind != String || old != nil && old.kind() != String {
 		s.noteCollection(old, kind, kept)
 	}
 
-	if old != nil && old.expires() == expires && old.size() == size {
+	trees := Item{Kind: kind, Value: value}.hasTrees()
+	if old != nil && old.expires() == expires && old.size() == size && (!trees || old.hasTrees()) {
 		if l := s.index.segments[n].slots[i].location(); !s.isPinned(l.chunk()) {
-			old.put(key, value, kind, expireAt, version)
+			s.overwrite(l, old, key, value, kind, expireAt, version)
 			due := old.due()
 			if kind != String {
 				s.index.writable(n).slots[i] = makeEntry(tagOf(hash), l, due != 0)
@@ -325,23 +322,40 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 		}
 	}
 
-	l, r := s.arena.allocate(size, s.index.epoch)
+	slot := ring.Slot(key)
+	l, r := s.arena.allocate(size, slot, trees, s.index.epoch)
 	r.put(key, value, kind, expireAt, version)
+	s.arena.enter(l, r)
 	due := r.due()
 	e := makeEntry(tagOf(hash), l, due != 0)
 	if old == nil {
+		if !ring.IsMarked(key) {
+			s.slots.add(slot, 1)
+		}
 		g := s.index.insert(e)
 		s.noteMove(g)
 		s.noteExpiry(g, due)
 	} else {
 		g := s.index.writable(n)
-		before, oldSize := g.slots[i].location(), old.size()
+		before := g.slots[i].location()
 		g.slots[i] = e
 		s.noteExpiry(g, due)
-		s.release(before, oldSize)
+		s.release(before, old)
 	}
 	s.tidy(size)
 	return r
+}
+
+// overwrite writes a record over one of the same key and size.
+func (s *Store) overwrite(l location, r record, key, value []byte, kind Kind, expireAt int64, version uint64) {
+	isAlike := r.kind() == kind && r.expireAt() == expireAt
+	if !isAlike {
+		s.arena.leave(l, r)
+	}
+	r.put(key, value, kind, expireAt, version)
+	if !isAlike {
+		s.arena.enter(l, r)
+	}
 }
 
 // noteCollection takes note of a record that was or becomes one of a collection.
@@ -358,8 +372,8 @@ func (s *Store) noteCollection(old record, kind Kind, kept bool) {
 }
 
 // release gives up a record, and its chunk if that was the last one in it.
-func (s *Store) release(l location, size int) {
-	if s.arena.release(l, size) {
+func (s *Store) release(l location, r record) {
+	if s.arena.release(l, r) {
 		s.freeChunk(l.chunk())
 	}
 }
