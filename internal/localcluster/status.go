@@ -19,7 +19,7 @@ import (
 type Status struct {
 	ClusterID         string `json:"clusterID"` // empty before the first map
 	ReplicationFactor int    `json:"replicationFactor"`
-	Partitions        int    `json:"partitions"`
+	Partitions        int    `json:"partitions"` // that it began with
 	VirtualNodes      int    `json:"virtualNodes"`
 	// Available means that every partition has a leader, and that every running
 	// node knows it.

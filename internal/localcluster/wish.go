@@ -17,7 +17,7 @@ import (
 // format the field tags are.
 type wish struct {
 	Format            int         `json:"format"`
-	Partitions        int         `json:"partitions"`          // fixed for life
+	Partitions        int         `json:"partitions"`          // that it begins with
 	Databases         ring.Layout `json:"databases,omitempty"` // fixed as well
 	VirtualNodes      int         `json:"virtualNodes"`
 	ReplicationFactor int         `json:"replicationFactor"`

@@ -36,13 +36,17 @@ func (c *comparison) goodness() (middle, least, most float64) {
 
 // ratioChart draws a bar for every row of the overview that has a peer: how many times
 // as good, on a logarithmic scale, with the spread of the rounds. The types have a chart
-// of their own, for they are many; large collections have none, as ratios of 10 would hide the others.
+// of their own.
 func (r *results) ratioChart(ofTypes bool) string {
 	var rows []comparison
 	low, high := 0.5, 2.0
 	for _, c := range r.Comparisons {
 		middle, least, most := c.goodness()
-		if pageOf(c.Group) != overview || c.Group == large || (c.Group == types) != ofTypes || len(c.Theirs) == 0 || math.IsInf(middle, 0) || math.IsNaN(middle) || middle <= 0 {
+		isShown := pageOf(c.Group) == overview
+		if ofTypes {
+			isShown = c.Group == types
+		}
+		if !isShown || len(c.Theirs) == 0 || math.IsInf(middle, 0) || math.IsNaN(middle) || middle <= 0 {
 			continue
 		}
 		rows = append(rows, c)

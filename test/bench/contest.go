@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -42,7 +43,7 @@ const ringkv = "ringkv"
 // add makes a row of the subject's values for a work and of the peer's for what
 // corresponds to it, which may have another name there.
 func (c *contest) add(to *results, row comparison, theirWork string) {
-	row.Group, row.Ours = c.group, c.values[c.subject][row.Work]
+	row.Group, row.Ours = cmp.Or(row.Group, c.group), c.values[c.subject][row.Work]
 	if row.Peer != "" {
 		row.Theirs = c.values[row.Peer][theirWork]
 	}

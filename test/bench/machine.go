@@ -28,9 +28,11 @@ type machine struct {
 	Commit  string `json:"commit"`
 }
 
+func (m machine) processors() string { return fmt.Sprintf("%d cores of %s", m.Cores, m.CPU) }
+
 func (m machine) String() string {
-	return fmt.Sprintf("%d cores of %s, %d GiB, Linux %s, fdatasync of 4 KiB %s (p99 %s); ringkv %s (%s), Redis %s, etcd %s",
-		m.Cores, m.CPU, m.Memory>>30, m.Kernel, m.SyncP50, m.SyncP99, m.Commit, m.Go, m.Redis, m.Etcd)
+	return fmt.Sprintf("%s, %d GiB, Linux %s, fdatasync of 4 KiB %s (p99 %s); ringkv %s (%s), Redis %s, etcd %s",
+		m.processors(), m.Memory>>30, m.Kernel, m.SyncP50, m.SyncP99, m.Commit, m.Go, m.Redis, m.Etcd)
 }
 
 func describeMachine(ctx context.Context, s *settings) (machine, error) {

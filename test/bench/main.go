@@ -1,6 +1,6 @@
 // Command bench measures ringkv beside Redis and etcd: in one run, on one machine,
 // on one disk, started in turn, several rounds. What it finds goes into
-// docs/performance.md and docs/inside/performance.md. Start it with `make bench-peers`.
+// docs/performance.md and the pages that it links to. Start it with `make bench-peers`.
 package main
 
 import (
@@ -25,6 +25,8 @@ type settings struct {
 	kills  int
 	keys   int
 	most   int
+	// scaleKeys is how many keys the cluster has that gets more nodes.
+	scaleKeys int
 	// collection is the only type of which the group large makes collections; empty: all.
 	collection string
 
@@ -53,6 +55,7 @@ func main() {
 	flag.IntVar(&s.kills, "kills", 20, "how many leaders are killed, of each system")
 	flag.IntVar(&s.keys, "restart-keys", 5_000_000, "keys to restart with")
 	flag.IntVar(&s.most, "memory-keys", 10_000_000, "most keys to measure memory with")
+	flag.IntVar(&s.scaleKeys, "scale-keys", 1_000_000, "keys of the cluster that gets more nodes")
 	flag.StringVar(&s.collection, "collection", "", "what the group large measures alone: hash, list, set or 'sorted set'")
 	flag.StringVar(&s.kvnode, "kvnode", "bin/kvnode", "the kvnode to run")
 	flag.StringVar(&s.beside, "beside", "", "another build of kvnode, whose costs are printed beside those of this one")
@@ -108,6 +111,7 @@ var groups = []group{
 	{name: "kills", measure: measureKills},
 	{name: "drain", measure: measureDrain},
 	{name: "idle", measure: measureIdle},
+	{name: scale, measure: measureScale, onRequest: true},
 	{name: "growth", measure: measureGrowth, onRequest: true},
 	{name: large, measure: measureLarge, onRequest: true},
 }
@@ -161,7 +165,7 @@ func (s *settings) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if s.rounds < 1 || s.time <= 0 || s.kills < 1 || s.keys < 1 || s.most < 1 {
+	if s.rounds < 1 || s.time <= 0 || s.kills < 1 || s.keys < 1 || s.most < 1 || s.scaleKeys < 1 {
 		return errors.New("rounds, time, kills and keys must be positive")
 	}
 	if s.collection != "" && !slices.ContainsFunc(largeKinds, func(k largeKind) bool { return k.name == s.collection }) {

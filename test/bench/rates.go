@@ -134,6 +134,13 @@ func measureThreeNodes(ctx context.Context, r *run) error {
 			}
 			return r.onFilled(ctx, c, redisAlways, s, []rate{deepSet})
 		},
+		func() error {
+			s, err := r.startBare(ctx, 3)
+			if err != nil {
+				return err
+			}
+			return r.onFilled(ctx, c, systemCalls, s, threeSets, threeGets, []rate{deepSet})
+		},
 	}
 	if r.etcd != "" {
 		parts = append(parts, func() error {
@@ -174,8 +181,17 @@ func measureThreeNodes(ctx context.Context, r *run) error {
 	for _, w := range []rate{deepSet, deepLeaderSet} {
 		c.add(r.results, comparison{Work: w.work, Unit: "/s", Peer: redisAlways, Note: "Redis keeps one copy"}, deepSet.work)
 	}
+	toLeaders := slices.Concat(threeLeaderSets, []rate{deepLeaderSet}, threeLeaderGets)
+	for i, w := range slices.Concat(threeSets, []rate{deepSet}, threeGets) {
+		for _, ours := range []string{w.work, toLeaders[i].work} {
+			c.add(r.results, comparison{Group: nearLimit, Work: ours, Unit: "/s", Peer: systemCalls}, w.work)
+		}
+	}
 	return nil
 }
+
+// nearLimit is the group of what three nodes do beside the bare system calls. It is measured with them beside their peers.
+const nearLimit = "limit3"
 
 // The group of what this machine allows, and who shows it: see bareCommand.
 const (

@@ -20,15 +20,16 @@ const (
 	endMark   = "<!-- end: written by make bench-peers -->"
 )
 
-// The pages: what users want to know, and what explains it.
+// The pages: what users want to know first, the same for all that is more than strings, and what explains it.
 const (
 	overview = "performance.md"
+	features = "performance/features.md"
 	details  = "inside/performance.md"
 )
 
 // writeReport renews the generated parts of the pages, and the charts.
 func (r *results) writeReport(docs string) error {
-	errs := []error{r.writePage(docs, overview), r.writePage(docs, details), writeChart(docs, "ratios", r.ratioChart(false))}
+	errs := []error{r.writePage(docs, overview), r.writePage(docs, features), r.writePage(docs, details), writeChart(docs, "ratios", r.ratioChart(false))}
 	if slices.ContainsFunc(r.Comparisons, func(c comparison) bool { return c.Group == types }) {
 		errs = append(errs, writeChart(docs, types, r.ratioChart(true)))
 	}
@@ -86,17 +87,19 @@ func (r *results) lines(chart string) (out []series) {
 var titles = []struct{ group, title, page string }{
 	{"rf1", "One node, one copy", overview},
 	{"rf3", "Three nodes, three copies", overview},
-	{types, "Hashes, lists, sets and sorted sets", overview},
-	{large, "One collection of ten million elements", overview},
-	{applications, "Scripts, streams, messages and transactions", overview},
-	{"secure", "Three nodes with TLS between them", overview},
-	{"backups", "Backups", overview},
+	{types, "Hashes, lists, sets and sorted sets", features},
+	{large, "One collection of ten million elements", features},
+	{applications, "Scripts, streams, messages and transactions", features},
+	{"secure", "Three nodes with TLS between them", features},
+	{"backups", "Backups", features},
+	{scale, "Three nodes become nine", overview},
 	{"memory", "Memory", overview},
 	{"restart", "Restart", overview},
 	{"kills", "A killed leader", overview},
 	{"drain", "A node stopped gracefully", overview},
 	{"idle", "Idle", overview},
 	{limits, "What this machine allows", details},
+	{nearLimit, "Three nodes beside what it allows", details},
 	{costs, "What a write in three copies takes", details},
 	{"forward", "Asked of a node that does not lead", details},
 	{"pauses", "Pauses", details},
@@ -114,8 +117,8 @@ func pageOf(group string) string {
 
 func (r *results) markdown(page string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "\n%s.\n", r.Machine)
 	if page == overview {
+		fmt.Fprintf(&b, "\nThe last run: %s.\n", r.Machine)
 		b.WriteString("\n![ratios](performance/ratios.svg)\n")
 	}
 	for _, t := range titles {
@@ -143,7 +146,7 @@ func (r *results) writeGroup(b *strings.Builder, group, title string) {
 	}
 	fmt.Fprintf(b, "\n### %s\n", title)
 	if group == types {
-		fmt.Fprintf(b, "\n![ratios](performance/%s.svg)\n", types)
+		fmt.Fprintf(b, "\n![ratios](%s.svg)\n", types)
 	}
 	fmt.Fprintf(b, "\n| work | %s | peer | ratio |\n|---|---|---|---|\n", subject)
 	for i := range rows {
@@ -152,15 +155,19 @@ func (r *results) writeGroup(b *strings.Builder, group, title string) {
 	fmt.Fprintf(b, "\n%s\n", measuredAt(rows))
 }
 
-// measuredAt tells of which commits rows are, which may have been measured in several runs.
+// measuredAt tells of which commits and processors rows are, which may have been measured in several runs.
 func measuredAt(rows []comparison) string {
 	const minute = "2006-01-02 15:04 UTC"
 	byTime := func(a, b comparison) int { return a.At.Compare(b.At) }
 	first, last := slices.MinFunc(rows, byTime), slices.MaxFunc(rows, byTime)
-	if first.Commit == last.Commit {
-		return fmt.Sprintf("Commit %s, %s.", first.Commit, first.At.Format(minute))
+	on := first.Processors
+	if last.Processors != on {
+		on += " and " + last.Processors
 	}
-	return fmt.Sprintf("Commits %s, %s, to %s, %s.", first.Commit, first.At.Format(minute), last.Commit, last.At.Format(minute))
+	if first.Commit == last.Commit {
+		return fmt.Sprintf("Commit %s, %s; %s.", first.Commit, first.At.Format(minute), on)
+	}
+	return fmt.Sprintf("Commits %s, %s, to %s, %s; %s.", first.Commit, first.At.Format(minute), last.Commit, last.At.Format(minute), on)
 }
 
 func (c *comparison) writeRow(b *strings.Builder) {

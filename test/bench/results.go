@@ -32,6 +32,8 @@ type comparison struct {
 	Note   string    `json:"note,omitempty"`
 	Commit string    `json:"commit"` // of ringkv
 	At     time.Time `json:"at"`
+	// Processors are those of the machine, which may be another one with each run.
+	Processors string `json:"processors"`
 }
 
 // value is what stands for all rounds.
@@ -71,7 +73,7 @@ func median(values []float64) float64 {
 
 // add puts a row in the place of the one with the same work, or at the end.
 func (r *results) add(c comparison) {
-	c.Commit, c.At = r.Machine.Commit, time.Now().UTC().Truncate(time.Second)
+	c.Commit, c.Processors, c.At = r.Machine.Commit, r.Machine.processors(), time.Now().UTC().Truncate(time.Second)
 	i := slices.IndexFunc(r.Comparisons, func(old comparison) bool { return old.Group == c.Group && old.Work == c.Work && old.Peer == c.Peer })
 	if i < 0 {
 		r.Comparisons = append(r.Comparisons, c)

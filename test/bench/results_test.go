@@ -33,8 +33,9 @@ func TestRatiosAreTakenRoundByRound(t *testing.T) {
 func TestARunRenewsItsRowsAndKeepsWhatPeopleWrote(t *testing.T) {
 	docs := t.TempDir()
 	require.NoError(t, os.Mkdir(filepath.Join(docs, "inside"), 0o755))
+	require.NoError(t, os.Mkdir(filepath.Join(docs, "performance"), 0o755))
 	page := filepath.Join(docs, overview)
-	for _, name := range []string{page, filepath.Join(docs, details)} {
+	for _, name := range []string{page, filepath.Join(docs, features), filepath.Join(docs, details)} {
 		require.NoError(t, os.WriteFile(name, []byte("# Above\n\n"+beginMark+"\nold\n"+endMark+"\n\nbelow\n"), 0o644))
 	}
 	r := &results{Machine: machine{CPU: "a <fast> one", Cores: 2, Commit: "abc"}}
@@ -106,7 +107,7 @@ func TestNoSystemIsAlwaysTheFirst(t *testing.T) {
 
 func TestRowsOfSeveralRunsNameTheFirstAndTheLastCommit(t *testing.T) {
 	at := time.Date(2026, 1, 2, 3, 4, 0, 0, time.UTC)
-	rows := []comparison{{Commit: "b", At: at.Add(time.Hour)}, {Commit: "a", At: at}}
-	require.Equal(t, "Commits a, 2026-01-02 03:04 UTC, to b, 2026-01-02 04:04 UTC.", measuredAt(rows))
-	require.Equal(t, "Commit a, 2026-01-02 03:04 UTC.", measuredAt(rows[1:]))
+	rows := []comparison{{Commit: "b", At: at.Add(time.Hour), Processors: "new ones"}, {Commit: "a", At: at, Processors: "old ones"}}
+	require.Equal(t, "Commits a, 2026-01-02 03:04 UTC, to b, 2026-01-02 04:04 UTC; old ones and new ones.", measuredAt(rows))
+	require.Equal(t, "Commit a, 2026-01-02 03:04 UTC; old ones.", measuredAt(rows[1:]))
 }

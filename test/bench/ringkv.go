@@ -31,7 +31,7 @@ func (r *run) startCluster(ctx context.Context, folder string, o localcluster.Op
 	if o.Dir, err = r.emptyDir(folder); err != nil {
 		return nil, err
 	}
-	if o.Port, err = localcluster.FreePort(o.Nodes); err != nil {
+	if o.Port, err = localcluster.FreePort(max(o.Nodes, scaledNodes)); err != nil {
 		return nil, err
 	}
 	o.Binary, o.RestartDelay, o.NodeFlags = r.kvnode, 500*time.Millisecond, []string{"--log-level=warn"}

@@ -1,0 +1,139 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/localcluster"
+)
+
+// scale is the group in which a cluster with data gets more nodes while clients go on.
+const scale = "scale"
+
+const (
+	scaledNodes = 9
+	scaleRate   = 2_000 // commands a second: nine nodes on one machine must have time left to move data
+	scalePiece  = 5 * time.Second
+	scaleLimit  = 20 * time.Minute
+)
+
+// What is measured of it.
+const (
+	untilSplit = ": until the partitions are split"
+	untilMoved = ": until all have their share"
+	waitP99    = ": p99 of the worst five seconds"
+	waitMost   = ": longest command"
+)
+
+// afterwards is the same cluster when nothing changes any more: what so many nodes make wait on one machine.
+const afterwards = "the nine afterwards"
+
+// measureScale has three nodes become nine.
+func measureScale(ctx context.Context, r *run) error {
+	c := newContest(scale)
+	work := fmt.Sprintf("%g M keys", float64(r.scaleKeys)/1e6)
+	for range r.rounds {
+		if err := r.scaleOnce(ctx, c, work); err != nil {
+			return err
+		}
+	}
+	for _, what := range []string{untilSplit, untilMoved} {
+		c.add(r.results, comparison{Work: work + what, Unit: "s"}, "")
+	}
+	for _, what := range []string{waitP99, waitMost} {
+		c.add(r.results, comparison{Work: work + what, Unit: "ms", Peer: afterwards}, work+what)
+	}
+	return nil
+}
+
+func (r *run) scaleOnce(ctx context.Context, c *contest, work string) error {
+	s, err := r.startRingkv(ctx, 3, 3, 0)
+	if err != nil {
+		return err
+	}
+	defer s.stop()
+	fmt.Printf("  writing %s\n", work)
+	if err := r.smallKeys(ctx, s, r.scaleKeys); err != nil {
+		return err
+	}
+	time.Sleep(settle)
+	ctx, cancel := context.WithTimeout(ctx, scaleLimit)
+	defer cancel()
+	addresses, grown := s.addresses(), make(chan error, 1)
+	go func() {
+		grown <- s.grow(ctx, func(what string, took time.Duration) { c.note(ringkv, work+what, "s", took.Seconds()) })
+	}()
+	pieces := 0
+	during, err := r.waits(ctx, s, addresses, func() bool { pieces++; return len(grown) > 0 })
+	if err != nil {
+		cancel()
+	}
+	if growErr := <-grown; err != nil || growErr != nil {
+		return fmt.Errorf("while nodes are added: %w", errors.Join(err, growErr))
+	}
+	after, err := r.waits(ctx, s, addresses, func() bool { pieces--; return pieces == 0 })
+	if err != nil {
+		return err
+	}
+	for _, what := range []string{waitP99, waitMost} {
+		c.note(ringkv, work+what, "ms", during[what])
+		c.note(afterwards, work+what, "ms", after[what])
+	}
+	return nil
+}
+
+// waits has clients read and write all keys, piece by piece until it is enough, and returns the worst times. A command that
+// fails and a key that is missing are errors.
+func (r *run) waits(ctx context.Context, s *ringkvServer, addresses []string, enough func() bool) (map[string]float64, error) {
+	o := order(addresses, 50)
+	o.Keys, o.MinValueBytes, o.MaxValueBytes = r.scaleKeys, smallValue, smallValue
+	o.ReadFraction, o.Rate, o.Pipeline, o.Duration, o.Timeout = 0.5, scaleRate, 64, scalePiece, 10*time.Second
+	worst := map[string]float64{}
+	for more := true; more; more = !enough() {
+		o.Seed++
+		result, err := r.goLoad(ctx, s, o, false)
+		if err := noneFailed(result, err); err != nil {
+			return nil, err
+		}
+		if result.Missing > 0 {
+			return nil, fmt.Errorf("%d keys are missing", result.Missing)
+		}
+		p99, status := max(result.Reads.Latency.P99, result.Writes.Latency.P99), s.Status(ctx)
+		worst[waitP99], worst[waitMost] = max(worst[waitP99], p99), max(worst[waitMost], longest(result))
+		fmt.Printf("  %d partitions, %d of %d moves; p99 %.0f ms, longest %.0f ms\n", partitionsOf(&status), status.MovesDone, status.MovesTotal, p99, longest(result))
+	}
+	return worst, nil
+}
+
+// partitionsOf returns of how many partitions nodes have copies.
+func partitionsOf(status *localcluster.Status) int {
+	all := map[uint32]uint64{}
+	for _, n := range status.Nodes {
+		maps.Copy(all, n.Copies)
+	}
+	return len(all)
+}
+
+// grow adds nodes to three, and tells when each stage is reached.
+func (s *ringkvServer) grow(ctx context.Context, reached func(string, time.Duration)) error {
+	began := time.Now()
+	for n := 4; n <= scaledNodes; n++ {
+		if err := s.AddNode(localcluster.NewNode{Name: fmt.Sprint("n", n)}); err != nil {
+			return err
+		}
+	}
+	even := coordinator.EvenPartitions(scaledNodes, 3)
+	if _, err := s.WaitFor(ctx, func(st *localcluster.Status) bool { return partitionsOf(st) >= even }); err != nil {
+		return err
+	}
+	reached(untilSplit, time.Since(began))
+	if _, err := s.WaitFor(ctx, (*localcluster.Status).Ready); err != nil {
+		return err
+	}
+	reached(untilMoved, time.Since(began))
+	return nil
+}
