@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"runtime"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -129,7 +130,7 @@ func run(ctx context.Context, f *flags) error {
 	metrics := f.server(watch)
 	go func() { serve("metrics", metrics.Serve(listeners.metrics)) }()
 	options := node.Options{
-		FS: vfs.OS{}, Dir: f.dir, Name: f.name, Zone: f.zone,
+		FS: vfs.OS{IsWanted: func() bool { return isOnlyProcessorWanted(running.Load()) }}, Dir: f.dir, Name: f.name, Zone: f.zone,
 		PeerAddress: f.advertised(listeners.peer), RESPAddress: f.advertised(listeners.resp),
 		ClusterAddress: f.announced(listeners.cluster), HTTPAddress: f.advertised(listeners.http),
 		ClusterTLSAddress: f.advertised(listeners.clusterTLS), OutsideAddress: f.announcedOutside(listeners.outside),
@@ -235,4 +236,10 @@ func shutdown(ctx context.Context, s *http.Server) error {
 		return s.Close()
 	}
 	return nil
+}
+
+// isOnlyProcessorWanted tells whether a node that waited for its disk would keep other nodes waiting: what they send,
+// it could not even read meanwhile. A node that is alone loses nothing by it, as its clients wait for the disk anyway.
+func isOnlyProcessorWanted(n *node.Node) bool {
+	return n != nil && n.HasPeers() && runtime.GOMAXPROCS(0) == 1
 }

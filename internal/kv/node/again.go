@@ -22,11 +22,12 @@ func (n *Node) address(term uint64, c *replica.Request, request *transport.Forwa
 
 // isAddressed takes over what address has noted, and tells whether the write is meant for the term in which this
 // node leads. If it is not, its node has missed the news.
-func (n *Node) isAddressed(from cluster.NodeID, request *transport.ForwardRequest, c *replica.Request) bool {
+func (n *Node) isAddressed(from cluster.NodeID, request *transport.ForwardRequest, a *remoteCall) bool {
 	if request.Term == 0 {
 		return true
 	}
-	c.Sent = &replica.Sent{ID: request.ID, Term: request.Term}
+	c := &a.request
+	a.sent, c.Sent = replica.Sent{ID: request.ID, Term: request.Term}, &a.sent
 	if request.Again != 0 {
 		c.Sent.ID, c.Sent.Lost = request.Again, request.Term-1
 		c.Sent.Age = (time.Duration(min(request.AgeMs, 1<<40)) * time.Millisecond).Nanoseconds()

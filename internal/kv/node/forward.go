@@ -22,6 +22,15 @@ type remoteOrigin struct {
 	first bool // no earlier write of the partition was under way there
 }
 
+// remoteCall is all that a forwarded call needs here, in one allocation.
+type remoteCall struct {
+	request replica.Request
+	call    command.Call // nobody waits for it: it ends in answerRemote
+	origin  remoteOrigin
+	sent    replica.Sent
+	reply   [24]byte
+}
+
 // forwarded is a call that another node works on.
 type forwarded struct {
 	request *replica.Request
@@ -81,15 +90,17 @@ func (n *Node) Forward(from cluster.NodeID, req *transport.ForwardRequest) {
 		n.answerRemote(origin, nil, replica.NotExecuted)
 		return
 	}
-	c := &replica.Request{
-		Call: command.NewCall(spec, req.Args, req.Proto), Partition: req.Partition, Origin: origin,
+	a := &remoteCall{origin: origin, call: command.Call{Spec: spec, Args: req.Args, Splits: req.Splits}}
+	a.call.Out.Buf, a.call.Out.Proto = a.reply[:0], req.Proto
+	c := &a.request
+	*c = replica.Request{
+		Call: &a.call, Partition: req.Partition, Origin: &a.origin,
 		Deadline: n.clock.Monotonic() + (time.Duration(req.TimeoutMs) * time.Millisecond).Nanoseconds(),
 	}
-	c.Call.Splits = req.Splits
 	if req.Revisions {
 		c.Call.Witness = new(command.Record)
 	}
-	if c.IsWrite() && (v.routing.leader(c.Partition) != n.id || !n.isAddressed(from, req, c)) {
+	if c.IsWrite() && (v.routing.leader(c.Partition) != n.id || !n.isAddressed(from, req, a)) {
 		// A replica that led a moment ago would keep it. It has to wait where somebody
 		// hears when its client leaves.
 		n.settle(c, replica.NotExecuted)

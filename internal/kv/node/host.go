@@ -17,11 +17,6 @@ import (
 
 var _ replica.Host = (*shard)(nil)
 
-// Send implements replica.Host.
-func (s *shard) Send(to cluster.NodeID, partition uint32, m replica.Message) {
-	s.out[to] = append(s.out[to], transport.Message{Partition: partition, Raft: m.Raft, SentAt: m.SentAt, Echo: m.Echo})
-}
-
 // SendSnapshot implements replica.Host.
 func (s *shard) SendSnapshot(to cluster.NodeID, h replica.SnapshotHeader, body io.ReadCloser, done func(error)) {
 	s.node.background(func() {

@@ -164,6 +164,12 @@ func (c clock) Both() (monotonic, wall int64) {
 	return int64(now.Sub(c.base)), now.UnixNano()
 }
 
+// HasPeers tells whether the cluster has other nodes.
+func (n *Node) HasPeers() bool {
+	v := n.view.Load()
+	return v != nil && len(v.m.Members) > 1
+}
+
 func (n *Node) shardOf(p uint32) *shard { return n.shards[int(p)%len(n.shards)] }
 
 // addReplica makes a replica known and gives it to its shard.

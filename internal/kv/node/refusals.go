@@ -39,7 +39,7 @@ func (r *refusals) admit(self cluster.NodeID, writes []*replica.Request, submit 
 		switch origin := c.Origin.(type) {
 		case ownWrite:
 			first = origin.first
-		case remoteOrigin:
+		case *remoteOrigin:
 			k.node, first = origin.from, origin.first
 		}
 		if first {

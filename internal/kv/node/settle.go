@@ -33,15 +33,15 @@ func (n *Node) answered(c *replica.Request, o replica.Outcome) {
 // settle decides what becomes of a call that a replica here or another node had: a reply,
 // or another try.
 func (n *Node) settle(c *replica.Request, o replica.Outcome) {
-	if origin, ok := c.Origin.(remoteOrigin); ok {
+	if origin, ok := c.Origin.(*remoteOrigin); ok {
 		if o == replica.Waiting {
-			n.tellWaiting(origin, c)
+			n.tellWaiting(*origin, c)
 			return
 		}
 		if c.IsWrite() && c.Wait == nil && !isErrand(c) && o == replica.NotExecuted {
 			n.refusals.refuse(origin.from, c.Partition)
 		}
-		n.answerRemote(origin, c, o)
+		n.answerRemote(*origin, c, o)
 		return
 	}
 	if _, ok := c.Origin.(ownWrite); ok {

@@ -1,13 +1,9 @@
 package node
 
 import (
-	"maps"
 	"runtime"
-	"slices"
 	"sync"
 	"time"
-
-	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/replica"
@@ -36,12 +32,12 @@ type shard struct {
 	touched  []*replica.Replica
 	isTouch  []*replica.Replica // by partition: who is in touched
 	writes   []*wal.Write
-	out      map[cluster.NodeID][]transport.Message
-	// ticks counts them. wrote is the one in which something was last written to the log,
-	// told that in which a node was last sent more than answers.
+	out      []*outbox // by rising node ID
+	// remindsOfSpare: a timer runs that calls remindOfSpare.
+	remindsOfSpare bool
+	// ticks counts them. wrote is the one in which something was last written to the log.
 	ticks    int
 	wrote    int
-	told     map[cluster.NodeID]int
 	lastTick int64
 	// lastGiven is the place in inOrder of the last leadership that was given away, and reclaiming that of the
 	// replica which gives memory back.
@@ -57,12 +53,7 @@ type event struct {
 }
 
 func newShard(n *Node) *shard {
-	return &shard{
-		node: n,
-		wake: make(chan struct{}, 1),
-		out:  map[cluster.NodeID][]transport.Message{},
-		told: map[cluster.NodeID]int{},
-	}
+	return &shard{node: n, wake: make(chan struct{}, 1)}
 }
 
 // post queues events; any goroutine may call it.
@@ -223,32 +214,7 @@ func (s *shard) flush() {
 		clear(s.writes)
 		s.writes = s.writes[:0]
 	}
-	if len(s.out) == 0 {
-		return
-	}
-	for _, to := range slices.Sorted(maps.Keys(s.out)) {
-		if msgs := s.out[to]; !s.canWait(to, msgs) {
-			s.node.transport.Send(to, msgs)
-			delete(s.out, to)
-		}
-	}
-}
-
-// restTicks is for how many ticks nothing is written before answers wait.
-const restTicks = 20
-
-// canWait tells whether messages say nothing but that this node has heard its leaders, at
-// a time when nobody writes, and will soon have company: the heartbeats of this node's own.
-// Such answers would be half of what an idle node sends, and wake up as many. The leases
-// that they prolong last for several heartbeats.
-func (s *shard) canWait(to cluster.NodeID, msgs []transport.Message) bool {
-	if slices.ContainsFunc(msgs, func(m transport.Message) bool {
-		return m.Raft.GetType() != raftpb.MsgHeartbeatResp || len(m.Raft.GetContext()) > 0
-	}) {
-		s.told[to] = s.ticks
-		return false
-	}
-	return s.ticks-s.wrote > restTicks && s.ticks-s.told[to] <= s.node.timing.HeartbeatTicks
+	s.sendDue()
 }
 
 // close gives back all calls.

@@ -111,7 +111,7 @@ func (n *Node) hearWait(from cluster.NodeID, req *transport.ForwardRequest) bool
 		args[i] = bytes.Clone(a)
 	}
 	c := &replica.Request{
-		Call: command.NewCall(spec, args, req.Proto), Partition: req.Partition, Origin: remoteOrigin{from: from, id: req.ID},
+		Call: command.NewCall(spec, args, req.Proto), Partition: req.Partition, Origin: &remoteOrigin{from: from, id: req.ID},
 		Deadline: after(w.Until, n.callTimeout), Wait: w,
 	}
 	c.Call.Splits = req.Splits
@@ -167,7 +167,7 @@ func (n *Node) lookAfterAway(now int64) {
 func (n *Node) returnWaits(s *shard, to cluster.NodeID) {
 	for _, r := range s.inOrder {
 		r.ReturnWaits(func(c *replica.Request) bool {
-			o, ok := c.Origin.(remoteOrigin)
+			o, ok := c.Origin.(*remoteOrigin)
 			return ok && o.from == to
 		})
 	}

@@ -84,7 +84,7 @@ func TestWhatFollowsARefusedWriteIsRefused(t *testing.T) {
 	r := refusals{from: map[refusal]bool{}}
 	submitted := 0
 	admit := func(from cluster.NodeID, first bool) bool {
-		c := &replica.Request{Partition: 1, Origin: remoteOrigin{from: from, first: first}}
+		c := &replica.Request{Partition: 1, Origin: &remoteOrigin{from: from, first: first}}
 		return len(r.admit("self", []*replica.Request{c}, func(*replica.Request) bool { submitted++; return true })) == 0
 	}
 	require.True(t, admit("a", false))

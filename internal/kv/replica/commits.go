@@ -19,6 +19,8 @@ type commits struct {
 	// changing: a change of the members is under way. Who leaves learns of it only
 	// from a message that is sent before the change is applied.
 	changing bool
+	// confirmed tells which voters are spare.
+	confirmed confirmations
 }
 
 // hold tells whether an append message is kept for the next tick.

@@ -104,6 +104,10 @@ func (r *Replica) Step(from cluster.NodeID, m Message) {
 			}
 			r.answered = append(r.answered, from)
 		}
+	case raftpb.MsgAppResp:
+		if r.leading && raftMsg.GetTerm() == r.raftTerm && !raftMsg.GetReject() {
+			r.commits.confirmed.note(raftMsg.GetFrom(), raftMsg.GetIndex())
+		}
 	case raftpb.MsgTimeoutNow:
 		if r.abstaining() {
 			return
@@ -278,7 +282,7 @@ func (r *Replica) deliver(m *raftpb.Message) {
 			return
 		}
 	}
-	out := Message{Raft: m}
+	out := Message{Raft: m, Spare: r.isSpare(m)}
 	switch m.GetType() {
 	case raftpb.MsgVote, raftpb.MsgPreVote:
 		if r.abstaining() {

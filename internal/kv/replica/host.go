@@ -64,6 +64,8 @@ type Message struct {
 	// heartbeat it is for how many nanoseconds the leader counts on the voters that hear
 	// it; 0 from builds that count on the whole election timeout.
 	Echo int64
+	// Spare: it may wait some milliseconds for the next ones; see spare.go.
+	Spare bool
 }
 
 // SnapshotHeader says what a snapshot stream carries.

@@ -28,6 +28,7 @@ type stand struct {
 	clock *handClock
 
 	sent     []*raftpb.Message // since the last look
+	spare    []uint64          // who was sent entries that may wait
 	posted   []func()
 	finished map[*Request]Outcome
 
@@ -139,10 +140,15 @@ func (s *stand) elect() (term uint64) {
 	require.NoError(s.t, s.r.rn.Campaign())
 	s.sync()
 	term = s.r.rn.BasicStatus().GetTerm()
-	s.step(2, &raftpb.Message{Type: raftpb.MsgPreVoteResp.Enum(), Term: new(term + 1)})
+	majority := s.r.config.Voters[1 : len(s.r.config.Voters)/2+1]
+	for _, v := range majority {
+		s.step(v.ID, &raftpb.Message{Type: raftpb.MsgPreVoteResp.Enum(), Term: new(term + 1)})
+	}
 	s.sync()
 	term = s.r.rn.BasicStatus().GetTerm()
-	s.step(2, &raftpb.Message{Type: raftpb.MsgVoteResp.Enum(), Term: new(term)})
+	for _, v := range majority {
+		s.step(v.ID, &raftpb.Message{Type: raftpb.MsgVoteResp.Enum(), Term: new(term)})
+	}
 	s.sync()
 	return term
 }
@@ -195,7 +201,12 @@ func (s *stand) read(now int64, args ...string) string {
 }
 
 // Send implements Host.
-func (s *stand) Send(_ cluster.NodeID, _ uint32, m Message) { s.sent = append(s.sent, m.Raft) }
+func (s *stand) Send(_ cluster.NodeID, _ uint32, m Message) {
+	s.sent = append(s.sent, m.Raft)
+	if m.Spare {
+		s.spare = append(s.spare, m.Raft.GetTo())
+	}
+}
 
 // SendSnapshot implements Host.
 func (s *stand) SendSnapshot(_ cluster.NodeID, _ SnapshotHeader, body io.ReadCloser, done func(error)) {

@@ -13,20 +13,23 @@ import (
 )
 
 // OS is the operating system's file system. Its zero value is ready for use.
-type OS struct{}
+type OS struct {
+	// IsWanted, if set, tells whether others want the processor of a thread that would wait for a sync. Then none does.
+	IsWanted func() bool
+}
 
 var _ FS = OS{}
 
 // Create implements FS.
-func (OS) Create(name string) (File, error) {
-	return openFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
+func (o OS) Create(name string) (File, error) {
+	return o.openFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
 }
 
 // Open implements FS.
-func (OS) Open(name string) (File, error) { return openFile(name, os.O_RDONLY) }
+func (o OS) Open(name string) (File, error) { return o.openFile(name, os.O_RDONLY) }
 
 // OpenReadWrite implements FS.
-func (OS) OpenReadWrite(name string) (File, error) { return openFile(name, os.O_RDWR) }
+func (o OS) OpenReadWrite(name string) (File, error) { return o.openFile(name, os.O_RDWR) }
 
 // Remove implements FS.
 func (OS) Remove(name string) error { return os.Remove(name) }
@@ -91,6 +94,7 @@ func (OS) Usage(dir string) (Usage, error) {
 // osFile adds to os.File what File wants beyond it.
 type osFile struct {
 	*os.File
+	isWanted func() bool // see OS
 	// spared is how many more syncs are not to block a thread, because one took long.
 	spared atomic.Int32
 	// lastSpared is what spared began with the last time.
@@ -105,12 +109,12 @@ func (f *osFile) WriteAt(p []byte, off int64) (int, error) {
 	return f.File.WriteAt(p, off)
 }
 
-func openFile(name string, flag int) (File, error) {
+func (o OS) openFile(name string, flag int) (File, error) {
 	f, err := os.OpenFile(name, flag, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	return &osFile{File: f}, nil
+	return &osFile{File: f, isWanted: o.IsWanted}, nil
 }
 
 // Size implements File.

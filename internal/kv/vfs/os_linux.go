@@ -55,7 +55,7 @@ func (f *osFile) fdatasync() error {
 	if spared {
 		f.spared.Add(-1)
 	}
-	if f.unsynced.Swap(0) > bigSync || spared {
+	if f.unsynced.Swap(0) > bigSync || spared || f.isWanted != nil && f.isWanted() {
 		if begun, err := fdatasync(f.Fd()); begun {
 			return err
 		}

@@ -91,6 +91,18 @@ func TestABigSyncBlocksNoThread(t *testing.T) {
 	}
 }
 
+func TestASyncBlocksNoThreadWhoseProcessorIsWanted(t *testing.T) {
+	newTestSyncer(t)
+	for syncersUsed, isWanted := range []bool{false, true} {
+		f, err := OS{IsWanted: func() bool { return isWanted }}.Create(filepath.Join(t.TempDir(), "file"))
+		require.NoError(t, err)
+		syncers.idle = nil
+		require.NoError(t, f.SyncData())
+		require.NoError(t, f.Close())
+		require.Len(t, syncers.idle, syncersUsed)
+	}
+}
+
 func TestASlowDiskHardlyEverBlocksAThread(t *testing.T) {
 	blocked, spared := 0, int32(0)
 	for syncs := int32(0); syncs < 20*mostSpared; syncs += 1 + spared {

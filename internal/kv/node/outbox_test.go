@@ -1,0 +1,111 @@
+package node
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/transport"
+)
+
+// sender is a shard whose time and transport are the test's.
+type sender struct {
+	*shard
+	time handTime
+	sink sink
+}
+
+type handTime struct {
+	Driver
+	now    time.Duration
+	timers []func()
+}
+
+func (h *handTime) Monotonic() int64                     { return int64(h.now) }
+func (h *handTime) AfterFunc(_ time.Duration, fn func()) { h.timers = append(h.timers, fn) }
+
+type sink struct {
+	Transport
+	sent int
+}
+
+func (s *sink) Send(_ cluster.NodeID, messages []transport.Message) { s.sent += len(messages) }
+
+func newSender() *sender {
+	s := &sender{}
+	s.shard = newShard(&Node{timing: replica.DefaultTiming(), transport: &s.sink, clock: &s.time, opts: Options{Driver: &s.time}})
+	return s
+}
+
+// send is a round with some messages. It returns how many have left.
+func (s *sender) send(to cluster.NodeID, messages ...replica.Message) int {
+	s.sink.sent = 0
+	for i := range s.inbox {
+		s.handle(&s.inbox[i])
+	}
+	s.inbox = nil
+	for _, m := range messages {
+		s.Send(to, 0, m)
+	}
+	s.sendDue()
+	return s.sink.sent
+}
+
+func messageOf(kind raftpb.MessageType) replica.Message {
+	return replica.Message{Raft: &raftpb.Message{Type: kind.Enum()}}
+}
+
+func TestAnswersToHeartbeatsWaitForHeartbeatsWhileNobodyWrites(t *testing.T) {
+	heartbeat, answer, read := messageOf(raftpb.MsgHeartbeat), messageOf(raftpb.MsgHeartbeatResp), messageOf(raftpb.MsgHeartbeatResp)
+	read.Raft.Context = []byte("read")
+
+	s := newSender()
+	s.ticks = restTicks + 1
+	require.Equal(t, 2, s.send("b", answer, heartbeat))
+	require.Zero(t, s.send("b", answer, answer))
+	require.Equal(t, 1, s.send("c", answer), "this node sends c no heartbeats")
+	require.Equal(t, 3, s.send("b", read), "a client waits for it")
+
+	s.ticks += s.node.timing.HeartbeatTicks
+	require.Zero(t, s.send("b", answer))
+	s.ticks++
+	require.Equal(t, 1, s.send("b"), "it leads nothing any more that b follows")
+
+	require.Equal(t, 1, s.send("b", heartbeat))
+	s.wrote = s.ticks
+	require.Equal(t, 1, s.send("b", answer), "a new leader may wait for it to send what is missing")
+
+	s.ticks += restTicks + 1
+	s.send("b")
+	require.Empty(t, s.out, "nodes may leave")
+}
+
+func TestEntriesForASpareVoterGoTogether(t *testing.T) {
+	spare := func(bytes int) replica.Message {
+		m := messageOf(raftpb.MsgApp)
+		m.Spare, m.Raft.Entries = true, []*raftpb.Entry{{Data: make([]byte, bytes)}}
+		return m
+	}
+	s := newSender()
+	require.Zero(t, s.send("b", spare(1), spare(1)))
+	require.Equal(t, 3, s.send("b", messageOf(raftpb.MsgApp)), "nothing overtakes them")
+	require.Equal(t, 2, s.send("b", spare(spareBytes/2), spare(spareBytes/2)))
+
+	require.Zero(t, s.send("b", spare(1)))
+	s.time.now += spareTime
+	require.Zero(t, s.send("b"))
+	require.Equal(t, 2, s.send("b", spare(1)), "the next one takes them along")
+
+	require.Zero(t, s.send("b", spare(1)))
+	require.Len(t, s.time.timers, 1)
+	s.time.timers[0]()
+	require.Zero(t, s.send("b"), "that timer was for earlier ones")
+	s.time.now += 2 * spareTime
+	s.time.timers[1]()
+	require.Equal(t, 1, s.send("b"), "the needed voter is silent, so no further entry comes")
+	require.Len(t, s.time.timers, 2)
+}
