@@ -104,7 +104,7 @@ var nobodyLeads cluster.Leadership
 
 // learn takes over news that are newer than what is known: of a later term, or of
 // the same term with a leader where none was known or with a later configuration.
-// A replica of this node (local) can also say that it no longer knows the leader.
+// A replica of this node (local) that votes can also say that it no longer knows the leader.
 // It tells whether anything changed.
 //
 // A leader also says that it leads when it can serve. Others may know by then who it is, and may have asked it too early:
@@ -119,7 +119,7 @@ func (t *routing) learn(news cluster.Leadership, local bool) bool {
 	if !local && (old == nil || news.Term >= old.Term) {
 		t.at(news.Partition).said.Store(t.monotonic())
 	}
-	changed := old == nil || newer(&news, old, local)
+	changed := old == nil || newer(&news, old, local && t.votesIn(old))
 	if !changed && (local || news.Term < old.Term) {
 		t.mu.Unlock()
 		return false
@@ -152,6 +152,12 @@ func (t *routing) tally(has bool) {
 		t.broken = t.monotonic()
 	}
 	t.known--
+}
+
+// votesIn tells whether this node has a vote in a partition, as far as is known. A replica that was taken out of its group
+// may not know, and misses a leader that others have. It says so until it is deleted, which can take long.
+func (t *routing) votesIn(known *cluster.Leadership) bool {
+	return len(known.Voters) == 0 || slices.ContainsFunc(known.Voters, func(v cluster.Replica) bool { return v.Node == t.self })
 }
 
 func newer(a, b *cluster.Leadership, local bool) bool {

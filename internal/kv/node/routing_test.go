@@ -14,6 +14,14 @@ func led(term, confIndex uint64, node cluster.NodeID) cluster.Leadership {
 	return cluster.Leadership{Partition: 0, Term: term, ConfIndex: confIndex, Leader: cluster.Replica{ID: 1, Node: node}}
 }
 
+// among gives news the voters on some nodes.
+func among(news cluster.Leadership, nodes ...cluster.NodeID) cluster.Leadership {
+	for i, node := range nodes {
+		news.Voters = append(news.Voters, cluster.Replica{ID: uint64(i + 1), Node: node})
+	}
+	return news
+}
+
 func stopped() int64 { return 0 }
 
 func missing(r *routing) int {
@@ -34,6 +42,8 @@ func TestRoutingTakesOverOnlyWhatIsNewer(t *testing.T) {
 		"the leader of a term that had none":      {have: led(3, 1, ""), news: led(3, 1, "a"), taken: true},
 		"a peer that has lost sight of a leader":  {have: led(3, 1, "a"), news: led(3, 1, "")},
 		"a local replica that lost its leader":    {have: led(3, 1, "a"), news: led(3, 1, ""), local: true, taken: true},
+		"one that is known to vote":               {have: among(led(3, 1, "a"), "a", "self"), news: led(3, 1, ""), local: true, taken: true},
+		"one that was removed, and does not know": {have: among(led(3, 2, "a"), "a", "b"), news: led(3, 1, ""), local: true},
 		"a local replica that is behind the news": {have: led(3, 1, "a"), news: led(2, 1, ""), local: true},
 	} {
 		t.Run(name, func(t *testing.T) {
