@@ -48,7 +48,7 @@ func (n *Node) lookAfterHouse() {
 	n.memory.count()
 	n.lookAfterCuts(now)
 	n.lookAfterArchive(now)
-	n.freeLog()
+	n.storeNewborn(now, n.freeLog() || n.log.Full())
 	n.forgetFormer()
 	n.resumeOverdue()
 	n.endDoubt()
@@ -77,19 +77,21 @@ func (n *Node) gossipPause() int64 {
 
 // freeLog compacts the partition that holds the oldest log segment back, once the log is as long
 // as the data: a node that wrote its state more often than that would do little else under load,
-// and its start reads no more than twice the data. Little data may have a longer log.
-func (n *Node) freeLog() {
+// and its start reads no more than twice the data. Little data may have a longer log. It tells whether
+// the log is that long.
+func (n *Node) freeLog() (isLong bool) {
 	v := n.view.Load()
 	if v == nil {
-		return
+		return false
 	}
 	p, retained, ok := n.log.Holding()
 	if !ok || retained < max(4*v.m.Settings.CompactionBytes, int64(n.memory.used.Load())) {
-		return
+		return false
 	}
 	if r := n.replica(p); r != nil {
 		n.shardOf(p).post(event{r: r, fn: r.Compact})
 	}
+	return true
 }
 
 // endDoubt lets the log forget that its end was cut, when no replica minds any more.

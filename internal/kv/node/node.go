@@ -119,6 +119,7 @@ type Node struct {
 	messages   messages
 	restore    restore
 	heat       heat
+	newborn    newborn
 
 	// mapMu is held while a map is taken over or a replica comes or goes. That may be for
 	// long: on a full volume the log waits for room.

@@ -3,27 +3,36 @@ package node
 import "time"
 
 const (
-	// reclaimFor is for how long a shard gives memory back after each tick: a twentieth of its time, however many of its
+	// A shard gives memory back for reclaimFor, and then not for reclaimRest: a sixth of its time at most, however many of its
 	// partitions were split, or lost large collections.
-	reclaimFor = 2500 * time.Microsecond
+	reclaimFor  = time.Millisecond
+	reclaimRest = 5 * time.Millisecond
 	// reclaimSteps bounds it where no time passes.
 	reclaimSteps = 50
 )
 
-// reclaim lets one replica after the other give memory back.
-func (s *shard) reclaim() {
+// keepReclaiming gives memory back, slice by slice, until there is none.
+func (s *shard) keepReclaiming() {
+	if s.isReclaiming = s.reclaim(); s.isReclaiming {
+		s.node.newborn.notYet(s.node.clock.Monotonic())
+		s.node.afterFunc(reclaimRest, func() { s.post(event{fn: s.keepReclaiming}) })
+	}
+}
+
+// reclaim lets one replica after the other give memory back for a slice of time, and tells whether there may be more.
+func (s *shard) reclaim() (more bool) {
 	began := s.node.clock.Monotonic()
-	for done, steps := 0, 0; done < len(s.inOrder) && steps < reclaimSteps; steps++ {
+	for done, steps := 0, 0; done < len(s.inOrder); {
 		s.reclaiming %= len(s.inOrder)
-		if s.inOrder[s.reclaiming].Reclaim() {
-			done = 0
-		} else {
+		if !s.inOrder[s.reclaiming].Reclaim() {
 			done++
-			steps--
 			s.reclaiming++
+		} else {
+			done, steps = 0, steps+1
 		}
-		if time.Duration(s.node.clock.Monotonic()-began) >= reclaimFor {
-			return
+		if steps == reclaimSteps || time.Duration(s.node.clock.Monotonic()-began) >= reclaimFor {
+			return steps > 0
 		}
 	}
+	return false
 }

@@ -42,6 +42,7 @@ type shard struct {
 	// lastGiven is the place in inOrder of the last leadership that was given away, and reclaiming that of the
 	// replica which gives memory back.
 	lastGiven, reclaiming int
+	isReclaiming          bool // a timer runs for the next slice of that
 }
 
 // event is one thing for a replica, or, with r nil, for the shard.
@@ -160,8 +161,8 @@ func (s *shard) round() (ticked bool) {
 		s.node.beat(s)
 	}
 	s.flush()
-	if ticked {
-		s.reclaim()
+	if ticked && !s.isReclaiming {
+		s.keepReclaiming()
 	}
 	return ticked
 }

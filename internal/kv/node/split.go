@@ -67,8 +67,8 @@ func (n *Node) startOffspring(p *replica.Offspring, rec *wal.Replica, isNew bool
 	delete(n.unborn, p.Partition)
 	n.replicasMu.Unlock()
 	if r := n.replica(p.Partition); r != nil {
-		n.shardOf(p.Partition).post(event{r: r, fn: r.Compact}) // its parent waits for that
-		n.leadershipChanged(r)                                  // it has no leader yet, but now this node knows that it is there
+		n.newborn.add(r, n.clock.Monotonic())
+		n.leadershipChanged(r) // it has no leader yet, but now this node knows that it is there
 	}
 }
 

@@ -18,7 +18,7 @@ const (
 )
 
 // groupRecords is from how many records on a group is worth an open chunk. Tests of small stores lower it.
-var groupRecords = 8192
+var groupRecords = 2048
 
 // groups says which chunk takes the next record of a slot.
 type groups struct {

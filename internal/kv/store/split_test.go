@@ -18,7 +18,7 @@ import (
 func TestHalvesOfAStoreAreStoresOfTheirOwn(t *testing.T) {
 	defer func(was int) { groupRecords = was }(groupRecords)
 	rapid.Check(t, func(t *rapid.T) {
-		groupRecords = rapid.SampledFrom([]int{2, 50, 8192}).Draw(t, "groupRecords")
+		groupRecords = rapid.SampledFrom([]int{2, 50, 2048}).Draw(t, "groupRecords")
 		keys := rapid.SampledFrom([]int{10, 300, 1000}).Draw(t, "keys")
 		name := func(i int) []byte {
 			if i%7 == 0 { // the slot of database 1 is in the first half, that of 9 in the second

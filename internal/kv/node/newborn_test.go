@@ -1,0 +1,23 @@
+package node
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/replica"
+)
+
+func TestNewPartitionsAreStoredWhenSplitsAreOverOrTheLogIsLong(t *testing.T) {
+	const calm = int64(splitsCalm)
+	var b newborn
+	b.add(new(replica.Replica), 0)
+	b.add(new(replica.Replica), calm/2)
+	require.Empty(t, b.take(calm, false))
+	b.notYet(2 * calm)
+	require.Empty(t, b.take(3*calm-1, false))
+	require.Len(t, b.take(3*calm, false), 2)
+
+	b.add(new(replica.Replica), 4*calm)
+	require.Len(t, b.take(4*calm, true), 1)
+}
