@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
+	"reflect"
 	"sync"
 	"time"
 
@@ -58,9 +58,9 @@ type Coordinator struct {
 	last   string     // fingerprint of what the last pass or heartbeat saw
 }
 
-// sighting is an observation of some seats, and when it was complete.
+// sighting is an observation that was made for a spec, and when it was complete.
 type sighting struct {
-	seats       []Seat
+	spec        Spec
 	observation Observation
 	at          time.Time
 }
@@ -133,7 +133,7 @@ func (c *Coordinator) heartbeat(ctx context.Context) {
 	}
 	c.passMu.Lock()
 	in := c.input(spec, record, c.observer.observe(ctx, spec.Seats))
-	c.seen = sighting{spec.Seats, in.Observation, in.Now}
+	c.seen = sighting{spec, in.Observation, in.Now}
 	d := Plan(in)
 	c.passMu.Unlock()
 	if ctx.Err() == nil && c.isNews(d) {
@@ -144,15 +144,15 @@ func (c *Coordinator) heartbeat(ctx context.Context) {
 	}
 }
 
-// observe asks all nodes, or takes what a heartbeat has just seen. The caller holds
-// passMu.
-func (c *Coordinator) observe(ctx context.Context, seats []Seat) Observation {
+// observe asks all nodes, or takes what a heartbeat has just seen, unless something else is wanted since: whoever changes the
+// spec may know of more by then. The caller holds passMu.
+func (c *Coordinator) observe(ctx context.Context, spec Spec) Observation {
 	last := c.seen
 	c.seen = sighting{}
-	if last.observation != nil && slices.Equal(last.seats, seats) && c.config.Clock().Sub(last.at) <= c.config.HeartbeatInterval/2 {
+	if last.observation != nil && reflect.DeepEqual(last.spec, spec) && c.config.Clock().Sub(last.at) <= c.config.HeartbeatInterval/2 {
 		return last.observation
 	}
-	return c.observer.observe(ctx, seats)
+	return c.observer.observe(ctx, spec.Seats)
 }
 
 // input is what Plan looks at. The caller holds passMu.
@@ -190,7 +190,7 @@ func (c *Coordinator) Tick(ctx context.Context) (Result, error) {
 	if err != nil {
 		return Result{At: c.config.Clock(), Blocked: []Blocked{{ReasonRecordUnreadable, err.Error()}}}, fmt.Errorf("load the record: %w", err)
 	}
-	in := c.input(spec, record, c.observe(ctx, spec.Seats))
+	in := c.input(spec, record, c.observe(ctx, spec))
 	if err := ctx.Err(); err != nil {
 		return Result{At: in.Now}, err
 	}

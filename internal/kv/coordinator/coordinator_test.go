@@ -188,6 +188,22 @@ func TestHeartbeatsWakeOnlyWhenSomethingChanged(t *testing.T) {
 	<-done
 }
 
+// A cluster was stopped with a broken copy, by what had been seen before anybody asked for that.
+func TestANewWishIsDecidedByWhatIsSeenAfterIt(t *testing.T) {
+	for _, isNew := range []bool{false, true} {
+		w := newWorld(t, small())
+		w.want(3, seats(3)...)
+		w.settle(500)
+		w.co.Heartbeat(t.Context())
+		w.c.Damage("n1", 0)
+		w.spec.Paused = isNew
+		w.co.SetSpec(w.spec)
+		r, err := w.co.Tick(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, !isNew, r.Health.Whole(), "for the same wish the heartbeat has asked already")
+	}
+}
+
 func TestTickSaysWhenTheRecordCannotBeRead(t *testing.T) {
 	co := coordinator.New(coordinator.Config{Store: brokenStore{}, Dial: coordtest.New().Dial})
 	r, err := co.Tick(t.Context())
