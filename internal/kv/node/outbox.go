@@ -15,8 +15,8 @@ import (
 const (
 	// restTicks is for how many ticks nothing is written before answers to heartbeats wait.
 	restTicks = 20
-	// Entries for a spare voter go with the first one that comes spareTime after them, and without one after twice
-	// that, which is what a write waits more if the needed voter fails. More than spareBytes gain nothing by waiting.
+	// Entries for a spare voter go with the first one that comes spareTime after them, and without one after up to three
+	// times that, which is what a write waits more if the needed voter fails. More than spareBytes gain nothing by waiting.
 	spareTime  = 4 * time.Millisecond
 	spareBytes = 64 << 10
 )
