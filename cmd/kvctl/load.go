@@ -187,6 +187,9 @@ func describeAccount(a load.Account) string {
 		fmt.Fprintf(&b, "%-13s %d, %d attempts refused, %d of unknown outcome; p50 %s, p99 %s, p99.9 %s\n",
 			kind.name, o.Succeeded, o.Refused, o.Unknown, short(o.Latency.P50), short(o.Latency.P99), short(o.Latency.P999))
 		fmt.Fprintf(&b, "longest pause %s, from %s\n", short(o.Pause.Millis), o.Pause.At.Format("15:04:05.000"))
+		if o.Pause.Setbacks != "" {
+			fmt.Fprintf(&b, "  it failed %s\n", o.Pause.Setbacks)
+		}
 	}
 	for _, sample := range slices.Concat(s.Violations.Samples, v.Samples, s.LateSamples) {
 		fmt.Fprintf(&b, "  %s\n", sample)

@@ -319,6 +319,7 @@ func TestPauseIsMeasuredFromTheWishToTheSuccess(t *testing.T) {
 	require.Less(t, outagePause.Millis.Duration(), length+10*time.Second)
 	require.WithinDuration(t, stopped, outagePause.At, 10*time.Second)
 	require.Contains(t, outagePause.Key, l.options.Prefix)
+	require.Regexp(t, `^after .*connection refused`, outagePause.Setbacks)
 	require.GreaterOrEqual(t, stats.Phase("outage").Writes.Gap.Millis.Duration(), outage/2)
 	require.Less(t, stats.Phase("after").LongestPause().Millis.Duration(), outage)
 	require.Equal(t, stats.Total.LongestPause(), outagePause)

@@ -84,6 +84,7 @@ type round struct {
 	ended     time.Time
 	succeeded int
 	key       string // of one that succeeded; empty if none did
+	setbacks  string // of the rounds before this one
 	refused   int
 	unknown   int
 	lastError error
@@ -109,7 +110,7 @@ func (r *recorder) record(n round) {
 	if n.succeeded == 0 {
 		return
 	}
-	r.notePause(n.kind, n.began, n.ended, n.key)
+	r.notePause(underWay{kind: n.kind, began: n.began, key: n.key, setbacks: n.setbacks}, n.ended)
 	if last, running := r.lastSuccess[n.kind]; running {
 		r.noteGap(n.kind, last, n.ended)
 		if n.ended.After(last) {
@@ -119,13 +120,13 @@ func (r *recorder) record(n round) {
 }
 
 // abandon notes that so many operations, this one among them, were given up.
-func (r *recorder) abandon(kind Kind, began time.Time, key string, count int) {
+func (r *recorder) abandon(o underWay, count int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, p := range []*phase{r.total, r.phases[len(r.phases)-1]} {
-		p.kinds[kind].stats.Abandoned += uint64(count)
+		p.kinds[o.kind].stats.Abandoned += uint64(count)
 	}
-	r.notePause(kind, began, time.Now(), key)
+	r.notePause(o, time.Now())
 }
 
 func (r *recorder) judged(v Violation) {
@@ -162,25 +163,28 @@ func (r *recorder) overlapping(began, ended time.Time, fn func(*phase)) {
 	}
 }
 
-func (r *recorder) notePause(kind Kind, began, ended time.Time, key string) {
-	r.overlapping(began, ended, func(p *phase) { raise(&p.kinds[kind].stats.Pause, began, ended, key) })
+func (r *recorder) notePause(o underWay, ended time.Time) {
+	pause := Pause{Millis: MillisOf(ended.Sub(o.began)), At: o.began, Key: o.key, Setbacks: o.setbacks}
+	r.overlapping(o.began, ended, func(p *phase) { raise(&p.kinds[o.kind].stats.Pause, pause) })
 }
 
 func (r *recorder) noteGap(kind Kind, began, ended time.Time) {
-	r.overlapping(began, ended, func(p *phase) { raise(&p.kinds[kind].stats.Gap, began, ended, "") })
+	gap := Pause{Millis: MillisOf(ended.Sub(began)), At: began}
+	r.overlapping(began, ended, func(p *phase) { raise(&p.kinds[kind].stats.Gap, gap) })
 }
 
-func raise(p *Pause, began, ended time.Time, key string) {
-	if length := MillisOf(ended.Sub(began)); length > p.Millis {
-		*p = Pause{Millis: length, At: began, Key: key}
+func raise(longest *Pause, p Pause) {
+	if p.Millis > longest.Millis {
+		*longest = p
 	}
 }
 
 // underWay is an operation that has not succeeded yet.
 type underWay struct {
-	kind  Kind
-	began time.Time
-	key   string
+	kind     Kind
+	began    time.Time
+	key      string
+	setbacks string
 }
 
 // snapshot fills in the parts of Stats that the recorder knows. Operations that
@@ -200,7 +204,7 @@ func (r *recorder) snapshot(now time.Time, open []underWay) Stats {
 	}
 	// What is under way is noted for good: it can only grow.
 	for _, o := range open {
-		r.notePause(o.kind, o.began, now, o.key)
+		r.notePause(o, now)
 	}
 	for k, last := range r.lastSuccess {
 		r.noteGap(k, last, now)

@@ -19,7 +19,7 @@ func TestPauseCountsForThePhasesThatHadAGoodPartOfIt(t *testing.T) {
 	r.mark("after", at(3000))
 	record(2600, 3500) // across the mark
 	record(3400, 3450)
-	s := r.snapshot(at(4000), []underWay{{Read, at(3700), "k"}})
+	s := r.snapshot(at(4000), []underWay{{kind: Read, began: at(3700), key: "k"}})
 	pause := func(name string) time.Duration { return s.Phase(name).Writes.Pause.Millis.Duration() }
 	require.Zero(t, pause("start"))
 	require.Equal(t, 1010*time.Millisecond, pause("kill"))

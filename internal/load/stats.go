@@ -85,6 +85,8 @@ type Pause struct {
 	At     time.Time `json:"at,omitzero"`
 	// Key is one that the operation was about; empty for a gap.
 	Key string `json:"key,omitempty"`
+	// Setbacks are the first attempts of the operation that failed; empty if it only waited for its answer.
+	Setbacks string `json:"setbacks,omitempty"`
 }
 
 // Latency is the distribution of the times of operations that succeeded,

@@ -106,7 +106,8 @@ func (w *worker) do(ctx context.Context, kind Kind, registers []int) {
 	w.turn.Lock()
 	defer w.turn.Unlock()
 	began := time.Now()
-	w.setUnderWay(underWay{kind: kind, began: began, key: w.key(registers[0])})
+	open := underWay{kind: kind, began: began, key: w.key(registers[0])}
+	w.setUnderWay(open)
 	defer w.setUnderWay(underWay{})
 
 	pending := make([]*operation, len(registers))
@@ -118,19 +119,23 @@ func (w *worker) do(ctx context.Context, kind Kind, registers []int) {
 		c = w.writer
 	}
 	var wait backoff
+	var failed setbacks
 	for {
 		w.prepare(kind, pending)
 		connected := c.exchange(attemptsOf(pending))
 		before := len(pending)
-		pending = w.settle(round{kind: kind, began: began, ended: time.Now(), connected: connected}, c.address, pending)
+		pending = w.settle(round{kind: kind, began: began, ended: time.Now(), connected: connected, setbacks: failed.text}, c.address, pending)
 		if len(pending) == 0 {
 			return
 		}
+		failed.add(time.Since(began), pending[0].err)
+		open.key, open.setbacks = pending[0].key, failed.text
+		w.setUnderWay(open)
 		if len(pending) < before {
 			wait = backoff{}
 		}
 		if ctx.Err() != nil || !wait.pause(ctx, connected, c.addresses) {
-			w.load.recorder.abandon(kind, began, pending[0].key, len(pending))
+			w.load.recorder.abandon(open, len(pending))
 			return
 		}
 	}

@@ -89,8 +89,8 @@ func (a *Account) expect(s load.Stats) {
 	}
 	for kind, o := range map[string]load.OperationStats{"write": a.Phase.Writes, "read": a.Phase.Reads} {
 		gomega.Expect(o.Pause.Millis.Duration()).To(gomega.BeNumerically("<=", a.Limit.Limit),
-			"the longest %s, which began at %s; the machine itself stood still for up to %s; the last error of the load was %q",
-			kind, o.Pause.At.Format("15:04:05.000"), a.Stall.Round(time.Millisecond), s.LastError)
+			"the longest %s, which began at %s; the machine itself stood still for up to %s; its failed attempts: %q",
+			kind, o.Pause.At.Format("15:04:05.000"), a.Stall.Round(time.Millisecond), o.Pause.Setbacks)
 	}
 }
 
