@@ -42,7 +42,7 @@ func (d *Demo) Apply(ctx context.Context, partitions int32, edits ...func(*v1alp
 			Nodes: 3, ReplicationFactor: 3, Partitions: partitions,
 			Storage: v1alpha1.StorageSpec{Size: resource.MustParse("1Gi")},
 			Resources: corev1.ResourceRequirements{
-				Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("20m"), corev1.ResourceMemory: resource.MustParse("64Mi")},
+				Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("200m"), corev1.ResourceMemory: resource.MustParse("64Mi")},
 				Limits:   corev1.ResourceList{corev1.ResourceMemory: resource.MustParse("512Mi")},
 			},
 		},
