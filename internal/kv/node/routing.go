@@ -33,6 +33,8 @@ type place struct {
 	news    atomic.Pointer[cluster.Leadership] // nil while unknown
 	history leaderHistory
 	said    atomic.Int64 // when another node last said that it leads, monotonic
+	// followed is the last term in which the replica here knew the leader; guarded by routing.mu.
+	followed uint64
 }
 
 // neverWhole is the time since when partitions lack a leader on a node that has not
@@ -104,7 +106,8 @@ var nobodyLeads cluster.Leadership
 
 // learn takes over news that are newer than what is known: of a later term, or of
 // the same term with a leader where none was known or with a later configuration.
-// A replica of this node (local) that votes can also say that it no longer knows the leader.
+// A replica of this node (local) that votes can also say that it no longer knows the leader. One that has yet to
+// hear of the leader, as that of a new partition, says nothing by that.
 // It tells whether anything changed.
 //
 // A leader also says that it leads when it can serve. Others may know by then who it is, and may have asked it too early:
@@ -113,13 +116,17 @@ func (t *routing) learn(news cluster.Leadership, local bool) bool {
 	if int(news.Partition) >= t.count() {
 		return false
 	}
-	entry := &t.at(news.Partition).news
+	at := t.at(news.Partition)
+	entry := &at.news
 	t.mu.Lock()
 	old := entry.Load()
 	if !local && (old == nil || news.Term >= old.Term) {
-		t.at(news.Partition).said.Store(t.monotonic())
+		at.said.Store(t.monotonic())
 	}
-	changed := old == nil || newer(&news, old, local && t.votesIn(old))
+	if local && news.Leader.Node != "" {
+		at.followed = news.Term
+	}
+	changed := old == nil || newer(&news, old, local && at.followed == old.Term && t.votesIn(old))
 	if !changed && (local || news.Term < old.Term) {
 		t.mu.Unlock()
 		return false

@@ -33,6 +33,7 @@ func TestRoutingTakesOverOnlyWhatIsNewer(t *testing.T) {
 	for name, c := range map[string]struct {
 		have, news cluster.Leadership
 		local      bool
+		unheard    bool // the replica here has not heard the leader that is known
 		taken      bool
 	}{
 		"a later term":                            {have: led(3, 1, "a"), news: led(4, 1, "b"), taken: true},
@@ -44,12 +45,13 @@ func TestRoutingTakesOverOnlyWhatIsNewer(t *testing.T) {
 		"a local replica that lost its leader":    {have: led(3, 1, "a"), news: led(3, 1, ""), local: true, taken: true},
 		"one that is known to vote":               {have: among(led(3, 1, "a"), "a", "self"), news: led(3, 1, ""), local: true, taken: true},
 		"one that was removed, and does not know": {have: among(led(3, 2, "a"), "a", "b"), news: led(3, 1, ""), local: true},
+		"one of a new partition, not told yet":    {have: among(led(2, 1, "a"), "a", "self"), news: led(2, 1, ""), local: true, unheard: true},
 		"a local replica that is behind the news": {have: led(3, 1, "a"), news: led(2, 1, ""), local: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRouting("self", 1, stopped)
 			require.Equal(t, 1, missing(r))
-			require.True(t, r.learn(c.have, false))
+			require.True(t, r.learn(c.have, c.local && !c.unheard))
 			require.Equal(t, c.taken, r.learn(c.news, c.local))
 			want := c.have.Leader.Node
 			if c.taken {
