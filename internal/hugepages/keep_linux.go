@@ -19,18 +19,19 @@ const (
 	// leastHeap is what the processor finds quickly in small pages.
 	leastHeap = 16 << 20
 	look      = 5 * time.Second
-	// A few are made at a time. Who needs new memory meanwhile waits, for less than a millisecond each. Then others go
-	// on, for so many times as long.
-	atOnce = 4
-	breath = 4
+	// One is made at a time: it can take milliseconds, and who needs new memory meanwhile waits. Then others go on, for so
+	// many times as long. One that is there already takes less than noTime.
+	breath = 8
+	noTime = 50 * time.Microsecond
 
 	settings       = "/sys/kernel/mm/transparent_hugepage/"
 	heapBytes      = "/memory/classes/heap/objects:bytes"
 	allocatedBytes = "/gc/heap/allocs:bytes"
 )
 
-// Keep looks after the heap until ctx ends.
-func Keep(ctx context.Context) {
+// Keep looks after the heap until ctx ends. While notNow says so it does nothing: pages that are about to be
+// given back are not worth it.
+func Keep(ctx context.Context, notNow func() bool) {
 	if !isPossible() {
 		return
 	}
@@ -43,8 +44,8 @@ func Keep(ctx context.Context) {
 			return
 		case <-ticker.C:
 		}
-		if metrics.Read(sample); c.due(sample[0].Value.Uint64(), sample[1].Value.Uint64()) {
-			pass(ctx)
+		if metrics.Read(sample); !notNow() && c.due(sample[0].Value.Uint64(), sample[1].Value.Uint64()) {
+			pass(func() bool { return ctx.Err() != nil || notNow() })
 		}
 	}
 }
@@ -80,8 +81,8 @@ func isPossible() bool {
 	return err1 == nil && err2 == nil && !strings.Contains(string(enabled), "[never]") && strings.TrimSpace(string(size)) == "2097152"
 }
 
-// pass makes huge pages of what is full.
-func pass(ctx context.Context) {
+// pass makes huge pages of what is full, until it has to stop.
+func pass(stop func() bool) {
 	self, err := procfs.Self()
 	if err != nil {
 		return
@@ -89,27 +90,22 @@ func pass(ctx context.Context) {
 	maps, _ := self.ProcMaps()
 	for _, m := range maps {
 		if m.Inode == 0 && m.Perms.Private && m.Perms.Write && m.EndAddr-m.StartAddr >= leastHeap/2 {
-			join(ctx, (m.StartAddr+hugeBytes-1)&^(hugeBytes-1), m.EndAddr&^(hugeBytes-1))
+			join(stop, (m.StartAddr+hugeBytes-1)&^(hugeBytes-1), m.EndAddr&^(hugeBytes-1))
 		}
 	}
 }
 
 // join is pass between two addresses.
-func join(ctx context.Context, from, to uintptr) {
-	for from < to && ctx.Err() == nil {
-		end := from
-		for end < min(to, from+atOnce*hugeBytes) && isFull(end) {
-			end += hugeBytes
-		}
-		if end == from {
-			from += hugeBytes
+func join(stop func() bool, from, to uintptr) {
+	for ; from < to && !stop(); from += hugeBytes {
+		if !isFull(from) {
 			continue
 		}
 		began := time.Now()
-		// What is huge already takes no time, and what fails stays as it was.
-		_, _, _ = unix.Syscall(unix.SYS_MADVISE, from, end-from, unix.MADV_COLLAPSE)
-		from = end
-		time.Sleep(breath * time.Since(began))
+		_, _, _ = unix.Syscall(unix.SYS_MADVISE, from, hugeBytes, unix.MADV_COLLAPSE) // what fails stays as it was
+		if took := time.Since(began); took >= noTime {
+			time.Sleep(breath * took)
+		}
 	}
 }
 

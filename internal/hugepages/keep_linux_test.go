@@ -43,7 +43,7 @@ func TestOnlyWhatIsFullComesIntoHugePages(t *testing.T) {
 		}
 	}
 	_, before := inHugePages(t)
-	pass(t.Context())
+	pass(func() bool { return false })
 	huge, after := inHugePages(t)
 	require.Greater(t, huge, size>>10/2, "Linux may find no room for some")
 	require.Less(t, after-before, size>>10/16, "memory that was not used must not be taken")

@@ -5,4 +5,4 @@ package hugepages
 import "context"
 
 // Keep does nothing here.
-func Keep(context.Context) {}
+func Keep(context.Context, func() bool) {}

@@ -22,14 +22,23 @@ func TestGarbageIsAFewMegabytesOrASmallPartOfTheData(t *testing.T) {
 
 func TestWhatALoadLeavesGoesBackOnceItHasEnded(t *testing.T) {
 	var l leftovers
-	require.False(t, l.due(leastGarbage*4), "under load")
-	require.True(t, l.due(leastGarbage*4+1000))
-	require.False(t, l.due(leastGarbage*4+2000), "it has just gone")
+	require.False(t, l.due(leastGarbage*4, 0), "under load")
+	require.True(t, l.due(leastGarbage*4+1000, 0))
+	require.False(t, l.due(leastGarbage*4+2000, 0), "it has just gone")
 	for i := range uint64(100) { // an idle node allocates a little for ever
-		if l.due(leastGarbage*4 + 2000 + i<<19) {
+		if l.due(leastGarbage*4+2000+i<<19, 0) {
 			require.Greater(t, i, uint64(30))
 			return
 		}
 	}
 	require.Fail(t, "never again")
+}
+
+func TestNothingIsGivenBackAtOnceWhileWritesGoOn(t *testing.T) {
+	var l leftovers
+	const looks = 100
+	for i := range uint64(looks) {
+		require.False(t, l.due(i*quietBytes/2, i*quietWrites), "look %d", i)
+	}
+	require.True(t, l.due(looks*quietBytes/2, (looks-1)*quietWrites), "they have ended")
 }

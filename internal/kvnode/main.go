@@ -111,13 +111,12 @@ func run(ctx context.Context, f *flags) error {
 		return err
 	}
 	var running atomic.Pointer[node.Node]
-	go boundGarbage(ctx, func() {
-		if n := running.Load(); n != nil {
-			n.Log().Rest()
-		}
-	})
+	go boundGarbage(ctx, &running)
 	go fitProcessors(ctx, logger)
-	go hugepages.Keep(ctx)
+	go hugepages.Keep(ctx, func() bool {
+		n := running.Load()
+		return n != nil && n.IsReclaiming()
+	})
 	fatal := make(chan error, 1)
 	serve := func(what string, err error) {
 		if err != nil && !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {

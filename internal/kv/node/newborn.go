@@ -31,13 +31,20 @@ func (b *newborn) notYet(now int64) {
 	b.lastBusy = now
 }
 
-// take returns and forgets them if their time has come.
-func (b *newborn) take(now int64, isUrgent bool) []*replica.Replica {
+// isCalm tells whether nothing was split or given back for a while.
+func (b *newborn) isCalm(now int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !isUrgent && time.Duration(now-b.lastBusy) < splitsCalm {
+	return time.Duration(now-b.lastBusy) >= splitsCalm
+}
+
+// take returns and forgets them if their time has come.
+func (b *newborn) take(now int64, isUrgent bool) []*replica.Replica {
+	if !isUrgent && !b.isCalm(now) {
 		return nil
 	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	due := b.replicas
 	b.replicas = nil
 	return due

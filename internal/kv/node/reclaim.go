@@ -11,6 +11,9 @@ const (
 	reclaimSteps = 50
 )
 
+// IsReclaiming tells whether much memory is changing hands, as while partitions split.
+func (n *Node) IsReclaiming() bool { return !n.newborn.isCalm(n.clock.Monotonic()) }
+
 // keepReclaiming gives memory back, slice by slice, until there is none.
 func (s *shard) keepReclaiming() {
 	if s.isReclaiming = s.reclaim(); s.isReclaiming {
