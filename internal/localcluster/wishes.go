@@ -67,6 +67,14 @@ func (c *Cluster) SetReplicationFactor(n int) error {
 	return c.change(func(w *wish) error { return w.setReplicationFactor(n) })
 }
 
+// SetPartitions has partitions split until there are at least so many, a power of two. It returns at once.
+func (c *Cluster) SetPartitions(n int) error {
+	return c.change(func(w *wish) error {
+		w.Partitions = n
+		return w.check()
+	})
+}
+
 func (c *Cluster) change(fn func(*wish) error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -25,7 +25,7 @@ type settings struct {
 	kills  int
 	keys   int
 	most   int
-	// scaleKeys is how many keys the cluster has that gets more nodes.
+	// scaleKeys is how many keys the cluster has that splits, or gets more nodes.
 	scaleKeys int
 	// collection is the only type of which the group large makes collections; empty: all.
 	collection string
@@ -55,7 +55,7 @@ func main() {
 	flag.IntVar(&s.kills, "kills", 20, "how many leaders are killed, of each system")
 	flag.IntVar(&s.keys, "restart-keys", 5_000_000, "keys to restart with")
 	flag.IntVar(&s.most, "memory-keys", 10_000_000, "most keys to measure memory with")
-	flag.IntVar(&s.scaleKeys, "scale-keys", 1_000_000, "keys of the cluster that gets more nodes")
+	flag.IntVar(&s.scaleKeys, "scale-keys", 1_000_000, "keys of the cluster that splits, or gets more nodes")
 	flag.StringVar(&s.collection, "collection", "", "what the group large measures alone: hash, list, set or 'sorted set'")
 	flag.StringVar(&s.kvnode, "kvnode", "bin/kvnode", "the kvnode to run")
 	flag.StringVar(&s.beside, "beside", "", "another build of kvnode, whose costs are printed beside those of this one")
@@ -111,6 +111,7 @@ var groups = []group{
 	{name: "kills", measure: measureKills},
 	{name: "drain", measure: measureDrain},
 	{name: "idle", measure: measureIdle},
+	{name: splits, measure: measureSplits, onRequest: true},
 	{name: scale, measure: measureScale, onRequest: true},
 	{name: "growth", measure: measureGrowth, onRequest: true},
 	{name: large, measure: measureLarge, onRequest: true},

@@ -92,6 +92,7 @@ var titles = []struct{ group, title, page string }{
 	{applications, "Scripts, streams, messages and transactions", features},
 	{"secure", "Three nodes with TLS between them", features},
 	{"backups", "Backups", features},
+	{splits, "One partition becomes sixteen", overview},
 	{scale, "Three nodes become nine", overview},
 	{"memory", "Memory", overview},
 	{"restart", "Restart", overview},

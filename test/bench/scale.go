@@ -56,11 +56,9 @@ func (r *run) scaleOnce(ctx context.Context, c *contest, work string) error {
 		return err
 	}
 	defer s.stop()
-	fmt.Printf("  writing %s\n", work)
-	if err := r.smallKeys(ctx, s, r.scaleKeys); err != nil {
+	if err := r.fillSmall(ctx, s, work, r.scaleKeys); err != nil {
 		return err
 	}
-	time.Sleep(settle)
 	ctx, cancel := context.WithTimeout(ctx, scaleLimit)
 	defer cancel()
 	addresses, grown := s.addresses(), make(chan error, 1)
@@ -68,14 +66,14 @@ func (r *run) scaleOnce(ctx context.Context, c *contest, work string) error {
 		grown <- s.grow(ctx, func(what string, took time.Duration) { c.note(ringkv, work+what, "s", took.Seconds()) })
 	}()
 	pieces := 0
-	during, err := r.waits(ctx, s, addresses, func() bool { pieces++; return len(grown) > 0 })
+	during, err := r.waits(ctx, s, addresses, r.scaleKeys, func() bool { pieces++; return len(grown) > 0 })
 	if err != nil {
 		cancel()
 	}
 	if growErr := <-grown; err != nil || growErr != nil {
 		return fmt.Errorf("while nodes are added: %w", errors.Join(err, growErr))
 	}
-	after, err := r.waits(ctx, s, addresses, func() bool { pieces--; return pieces == 0 })
+	after, err := r.waits(ctx, s, addresses, r.scaleKeys, func() bool { pieces--; return pieces == 0 })
 	if err != nil {
 		return err
 	}
@@ -86,11 +84,21 @@ func (r *run) scaleOnce(ctx context.Context, c *contest, work string) error {
 	return nil
 }
 
+// fillSmall writes the keys that waits uses, and lets the nodes come to rest.
+func (r *run) fillSmall(ctx context.Context, s *ringkvServer, work string, keys int) error {
+	fmt.Printf("  writing %s\n", work)
+	if err := r.smallKeys(ctx, s, keys); err != nil {
+		return err
+	}
+	time.Sleep(settle)
+	return nil
+}
+
 // waits has clients read and write all keys, piece by piece until it is enough, and returns the worst times. A command that
 // fails and a key that is missing are errors.
-func (r *run) waits(ctx context.Context, s *ringkvServer, addresses []string, enough func() bool) (map[string]float64, error) {
+func (r *run) waits(ctx context.Context, s *ringkvServer, addresses []string, keys int, enough func() bool) (map[string]float64, error) {
 	o := order(addresses, 50)
-	o.Keys, o.MinValueBytes, o.MaxValueBytes = r.scaleKeys, smallValue, smallValue
+	o.Keys, o.MinValueBytes, o.MaxValueBytes = keys, smallValue, smallValue
 	o.ReadFraction, o.Rate, o.Pipeline, o.Duration, o.Timeout = 0.5, scaleRate, 64, scalePiece, 10*time.Second
 	worst := map[string]float64{}
 	for more := true; more; more = !enough() {

@@ -1,0 +1,72 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// splits is the group in which partitions split while clients go on, and nothing moves.
+const splits = "splits"
+
+// splitInto is how many partitions a single one becomes, in four rounds.
+const splitInto = 16
+
+// unsplit is the same cluster before it is asked to split.
+const unsplit = "before the splits"
+
+// calmPieces is for how many pieces of load that is measured, and what follows the last split.
+const calmPieces = 4
+
+// measureSplits splits the partition of three nodes with few keys, and with many.
+func measureSplits(ctx context.Context, r *run) error {
+	c := newContest(splits)
+	for _, keys := range []int{keys, r.scaleKeys} {
+		work := fmt.Sprintf("%g M keys", float64(keys)/1e6)
+		for range r.rounds {
+			if err := r.splitOnce(ctx, c, work, keys); err != nil {
+				return err
+			}
+		}
+		for _, what := range []string{waitP99, waitMost} {
+			c.add(r.results, comparison{Work: work + what, Unit: "ms", Peer: unsplit}, work+what)
+		}
+	}
+	return nil
+}
+
+func (r *run) splitOnce(ctx context.Context, c *contest, work string, keys int) error {
+	s, err := r.startRingkv(ctx, 3, 3, 0)
+	if err != nil {
+		return err
+	}
+	defer s.stop()
+	if err := r.fillSmall(ctx, s, work, keys); err != nil {
+		return err
+	}
+	addresses, pieces := s.addresses(), 0
+	before, err := r.waits(ctx, s, addresses, keys, func() bool { pieces++; return pieces == calmPieces })
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, scaleLimit)
+	defer cancel()
+	asked := make(chan error, 1)
+	time.AfterFunc(time.Second, func() { asked <- s.SetPartitions(splitInto) }) // when the load has begun
+	left := calmPieces                                                          // with the first snapshots of the new partitions
+	during, err := r.waits(ctx, s, addresses, keys, func() bool {
+		if status := s.Status(ctx); partitionsOf(&status) >= splitInto {
+			left--
+		}
+		return left == 0
+	})
+	if err := errors.Join(err, <-asked); err != nil {
+		return fmt.Errorf("while partitions split: %w", err)
+	}
+	for _, what := range []string{waitP99, waitMost} {
+		c.note(ringkv, work+what, "ms", during[what])
+		c.note(unsplit, work+what, "ms", before[what])
+	}
+	return nil
+}
