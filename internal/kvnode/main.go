@@ -112,11 +112,12 @@ func run(ctx context.Context, f *flags) error {
 	}
 	var running atomic.Pointer[node.Node]
 	go boundGarbage(ctx, &running)
-	go fitProcessors(ctx, logger)
-	go hugepages.Keep(ctx, func() bool {
+	isReclaiming := func() bool {
 		n := running.Load()
 		return n != nil && n.IsReclaiming()
-	})
+	}
+	go fitProcessors(ctx, logger, isReclaiming)
+	go hugepages.Keep(ctx, isReclaiming)
 	fatal := make(chan error, 1)
 	serve := func(what string, err error) {
 		if err != nil && !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {

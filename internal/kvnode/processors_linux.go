@@ -38,8 +38,9 @@ func processors(now, most int, used, idle float64) int {
 }
 
 // fitProcessors keeps Go on as many processors as the node fills, until ctx ends. GOMAXPROCS
-// in the environment overrides it.
-func fitProcessors(ctx context.Context, logger *slog.Logger) {
+// in the environment overrides it. While the node makes much garbage it uses all: on a single one, Go's collector
+// lets the network wait for 10 ms at a time.
+func fitProcessors(ctx context.Context, logger *slog.Logger, makesGarbage func() bool) {
 	if os.Getenv("GOMAXPROCS") != "" {
 		return
 	}
@@ -53,6 +54,9 @@ func fitProcessors(ctx context.Context, logger *slog.Logger) {
 		now := runtime.GOMAXPROCS(0)
 		most = max(most, now) // the container's limit was raised
 		used, idle := (t.used-last.used)/t.at.Sub(last.at).Seconds(), 0.0
+		if makesGarbage() {
+			used, quiet = 0, quietLooks
+		}
 		if quiet++; used >= littleToDo {
 			quiet = 0
 			if err == nil {

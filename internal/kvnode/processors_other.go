@@ -8,4 +8,4 @@ import (
 )
 
 // fitProcessors leaves it to Go where the node does not know what the machine does.
-func fitProcessors(context.Context, *slog.Logger) {}
+func fitProcessors(context.Context, *slog.Logger, func() bool) {}
