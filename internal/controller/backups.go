@@ -38,6 +38,8 @@ type backupNews struct {
 	asked  time.Time
 	// changed is when something was done that earlier answers know nothing of.
 	changed time.Time
+	// doubted is the last look at the place before a backup could not be deleted there.
+	doubted cluster.Millis
 }
 
 // get returns the last answer, and whether it is fresh enough.
@@ -60,6 +62,21 @@ func (n *backupNews) outdate(now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.changed = now
+}
+
+// doubt notes that a backup could not be deleted after that look at the place.
+func (n *backupNews) doubt(looked cluster.Millis) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.doubted = looked
+}
+
+// doubts tells whether the place has not been read since. Nodes that cannot read it go on telling
+// what they saw last.
+func (n *backupNews) doubts(looked cluster.Millis) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return looked == n.doubted
 }
 
 // backupsOf returns what the nodes of a KVCluster say of its backups. An answer is used for as

@@ -90,6 +90,7 @@ var _ = Describe("Backups of a KVCluster", func() {
 		Expect(api.DeleteAllOf(ctx, &v1alpha1.KVBackup{}, client.InNamespace(b.ns))).To(Succeed())
 		Eventually(func() any { b.later(ctx, time.Minute); return kvbackups(ctx)() }).Should(BeEmpty(), "it does not hang")
 		Expect(b.seen.all()).To(ContainElement("BackupKept"))
+		Consistently(func() any { b.later(ctx, time.Minute); return kvbackups(ctx)() }, "1s", "100ms").Should(BeEmpty(), "nobody knows that it is still there")
 
 		By("the place is back")
 		b.kube.place(func(p *fakeBackups) { p.problem = nil })

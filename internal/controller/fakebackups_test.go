@@ -14,6 +14,7 @@ type fakeBackups struct {
 	made    []cluster.Backup
 	running *cluster.BackupProgress // one is being made until somebody says that it is whole
 	problem *cluster.BackupProblem  // of whatever has to do with the place
+	looked  cluster.Millis          // when it was last read; nodes go on telling what they saw then
 }
 
 // whole adds a backup to the place.
@@ -56,9 +57,10 @@ func (n *guardedNode) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus
 	s := &cluster.BackupsStatus{}
 	n.kube.inside(func(k *fakeKube) { s.Settings = k.maps[n.pod].Backups })
 	return s, n.visit(ctx, func(p *fakeBackups, clusterID string) error {
-		if s.Problem, s.Running = p.problem, p.running; p.problem == nil {
-			s.Looked = cluster.MillisOf(time.Now())
+		if p.problem == nil {
+			p.looked = cluster.MillisOf(time.Now())
 		}
+		s.Problem, s.Running, s.Looked = p.problem, p.running, p.looked
 		for _, b := range p.made {
 			if b.ClusterID == clusterID {
 				s.Backups = append(s.Backups, b)

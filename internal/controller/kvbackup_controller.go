@@ -71,22 +71,32 @@ func (r *backupReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctr
 		if facts.status == nil {
 			result.RequeueAfter = sooner(result.RequeueAfter, backupLook)
 		}
-		for _, found := range facts.backups() {
-			if found.Incomplete || shown[found.Name] {
-				continue
-			}
-			b := objects.Backup(kvc, found.Name)
-			b.Finalizers = []string{finalizer}
-			err := r.Create(ctx, b, client.FieldOwner(fieldOwner))
-			if client.IgnoreAlreadyExists(err) != nil && !apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
-				failures = append(failures, fmt.Errorf("make KVBackup %s: %w", b.Name, err))
-			}
-		}
+		failures = append(failures, r.showOthers(ctx, facts, shown))
 	}
 	if err := errors.Join(failures...); err != nil {
 		return ctrl.Result{}, err
 	}
 	return result, nil
+}
+
+// showOthers makes a KVBackup for every whole backup in the place that has none.
+func (r *backupReconciler) showOthers(ctx context.Context, f backupFacts, shown map[string]bool) error {
+	if one := r.planes.get(client.ObjectKeyFromObject(f.kvc)); one == nil || f.status == nil || one.backups.doubts(f.status.Looked) {
+		return nil
+	}
+	var failures []error
+	for _, found := range f.status.Backups {
+		if found.Incomplete || shown[found.Name] {
+			continue
+		}
+		b := objects.Backup(f.kvc, found.Name)
+		b.Finalizers = []string{finalizer}
+		err := r.Create(ctx, b, client.FieldOwner(fieldOwner))
+		if client.IgnoreAlreadyExists(err) != nil && !apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
+			failures = append(failures, fmt.Errorf("make KVBackup %s: %w", b.Name, err))
+		}
+	}
+	return errors.Join(failures...)
 }
 
 // backupOf is the name of the backup that a KVBackup stands for.
@@ -125,15 +135,11 @@ func (r *backupReconciler) facts(ctx context.Context, kvc *v1alpha1.KVCluster) (
 	return f, err
 }
 
-func (f backupFacts) backups() []cluster.Backup {
+func (f backupFacts) find(name string) *cluster.Backup {
 	if f.status == nil {
 		return nil
 	}
-	return f.status.Backups
-}
-
-func (f backupFacts) find(name string) *cluster.Backup {
-	for i, b := range f.backups() {
+	for i, b := range f.status.Backups {
 		if b.Name == name {
 			return &f.status.Backups[i]
 		}
@@ -349,6 +355,9 @@ func (r *backupReconciler) deleteBackup(ctx context.Context, b *v1alpha1.KVBacku
 		return 0, r.hold(ctx, b, false)
 	case errors.Is(err, errBusy), r.Clock().Sub(b.DeletionTimestamp.Time) < deletePatience, errors.Is(err, cluster.ErrConflict) && f.running(backupOf(b)):
 		return backupWatch, r.writeBackup(ctx, b, b.Status, no(reasonDeleting, "the backup cannot be deleted yet: %v", err))
+	}
+	if one := r.planes.get(client.ObjectKeyFromObject(f.kvc)); one != nil && f.status != nil {
+		one.backups.doubt(f.status.Looked)
 	}
 	r.Events.Eventf(b, nil, corev1.EventTypeWarning, "BackupKept", "Delete", "backup %s stays in %s, since it cannot be deleted now: %v", backupOf(b), f.kvc.Spec.Backup.URL, err)
 	return 0, r.hold(ctx, b, false)
