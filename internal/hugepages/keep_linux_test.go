@@ -42,7 +42,12 @@ func TestOnlyWhatIsFullComesIntoHugePages(t *testing.T) {
 			b[i] = 1
 		}
 	}
-	_, before := inHugePages(t)
+	hugeBefore, before := inHugePages(t)
+	pass(func() bool { return true })
+	if enabled, _ := os.ReadFile(settings + "enabled"); !bytes.Contains(enabled, []byte("[always]")) { // else Linux makes some by itself
+		huge, _ := inHugePages(t)
+		require.Equal(t, hugeBefore, huge, "it is told to stop")
+	}
 	pass(func() bool { return false })
 	huge, after := inHugePages(t)
 	require.Greater(t, huge, size>>10/2, "Linux may find no room for some")

@@ -53,7 +53,7 @@ func (c *contest) add(to *results, row comparison, theirWork string) {
 }
 
 // inTurn calls all parts, in each round beginning with another one, so that none is
-// always the first. Only one system runs at a time.
+// always the first.
 func inTurn(round int, parts ...func() error) error {
 	for i := range parts {
 		if err := parts[(round+i)%len(parts)](); err != nil {

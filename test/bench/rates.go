@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 )
@@ -113,33 +114,24 @@ var (
 	}
 	deepSet       = rate{work: "SET, 50 connections, pipeline 16", connections: 50, pipeline: 16}
 	deepLeaderSet = rate{work: "SET, 50 connections, pipeline 16, cluster port", connections: 50, pipeline: 16, asks: clusterPort}
+
+	// All of them; the same work has the same place in both.
+	toAnyNode = slices.Concat(threeSets, []rate{deepSet}, threeGets)
+	toLeaders = slices.Concat(threeLeaderSets, []rate{deepLeaderSet}, threeLeaderGets)
 )
 
 // measureThreeNodes: three processes that keep three copies, beside three of etcd and of Valkey; the
 // clients are Go programs of one make. Gets are linearizable.
 func measureThreeNodes(ctx context.Context, r *run) error {
-	c := newContest("rf3")
+	c, round := newContest("rf3"), 0
 	parts := []func() error{
-		func() error {
-			s, err := r.startRingkv(ctx, 3, 3, 0)
-			if err != nil {
-				return err
-			}
-			return r.onFilled(ctx, c, ringkv, s, threeSets, threeLeaderSets, threeGets, threeLeaderGets, []rate{deepSet, deepLeaderSet})
-		},
+		func() error { return r.besideBare(ctx, c, round) },
 		func() error {
 			s, err := r.startEmptyRedis(ctx, "always")
 			if err != nil {
 				return err
 			}
 			return r.onFilled(ctx, c, redisAlways, s, []rate{deepSet})
-		},
-		func() error {
-			s, err := r.startBare(ctx, 3)
-			if err != nil {
-				return err
-			}
-			return r.onFilled(ctx, c, systemCalls, s, threeSets, threeGets, []rate{deepSet})
 		},
 	}
 	if r.etcd != "" {
@@ -160,7 +152,7 @@ func measureThreeNodes(ctx context.Context, r *run) error {
 			return r.onFilled(ctx, c, valkeyThree, s, threeSets)
 		})
 	}
-	for round := range r.rounds {
+	for round = range r.rounds {
 		if err := inTurn(round, parts...); err != nil {
 			return err
 		}
@@ -181,10 +173,43 @@ func measureThreeNodes(ctx context.Context, r *run) error {
 	for _, w := range []rate{deepSet, deepLeaderSet} {
 		c.add(r.results, comparison{Work: w.work, Unit: "/s", Peer: redisAlways, Note: "Redis keeps one copy"}, deepSet.work)
 	}
-	toLeaders := slices.Concat(threeLeaderSets, []rate{deepLeaderSet}, threeLeaderGets)
-	for i, w := range slices.Concat(threeSets, []rate{deepSet}, threeGets) {
+	for i, w := range toAnyNode {
 		for _, ours := range []string{w.work, toLeaders[i].work} {
 			c.add(r.results, comparison{Group: nearLimit, Work: ours, Unit: "/s", Peer: systemCalls}, w.work)
+		}
+	}
+	return nil
+}
+
+// besideBare measures each work of three nodes right before and after the same of the bare program: a machine that
+// others use changes its speed by more than the two differ. Both run all the time, and one is idle.
+func (r *run) besideBare(ctx context.Context, c *contest, round int) error {
+	nodes, err := r.startRingkv(ctx, 3, 3, 0)
+	if err != nil {
+		return err
+	}
+	defer nodes.stop()
+	bare, err := r.startBare(ctx, 3)
+	if err != nil {
+		return err
+	}
+	defer bare.stop()
+	if err := errors.Join(r.fill(ctx, nodes), r.fill(ctx, bare)); err != nil {
+		return err
+	}
+	for i, w := range toAnyNode {
+		first, last := w, toLeaders[i]
+		if round%2 == 1 {
+			first, last = last, first
+		}
+		if err := r.measure(ctx, c, ringkv, nodes, first); err != nil {
+			return err
+		}
+		if err := r.measure(ctx, c, systemCalls, bare, w); err != nil {
+			return err
+		}
+		if err := r.measure(ctx, c, ringkv, nodes, last); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -52,17 +52,22 @@ func (r *run) splitOnce(ctx context.Context, c *contest, work string, keys int) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, scaleLimit)
 	defer cancel()
-	asked := make(chan error, 1)
-	time.AfterFunc(time.Second, func() { asked <- s.SetPartitions(splitInto) }) // when the load has begun
-	left := calmPieces                                                          // with the first snapshots of the new partitions
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	time.AfterFunc(time.Second, func() { // when the load has begun
+		if err := s.SetPartitions(splitInto); err != nil {
+			fail(err)
+		}
+	})
+	left := calmPieces // with the first snapshots of the new partitions
 	during, err := r.waits(ctx, s, addresses, keys, func() bool {
 		if status := s.Status(ctx); partitionsOf(&status) >= splitInto {
 			left--
 		}
 		return left == 0
 	})
-	if err := errors.Join(err, <-asked); err != nil {
-		return fmt.Errorf("while partitions split: %w", err)
+	if err != nil {
+		return fmt.Errorf("while partitions split: %w", errors.Join(context.Cause(ctx), err))
 	}
 	for _, what := range []string{waitP99, waitMost} {
 		c.note(ringkv, work+what, "ms", during[what])
