@@ -175,6 +175,8 @@ func (c *comparison) writeRow(b *strings.Builder) {
 	theirs, ratio := c.Peer, ""
 	if len(c.Theirs) > 0 {
 		theirs = c.describe(c.Theirs) + " (" + c.Peer + ")"
+	}
+	if len(c.Theirs) > 0 && c.value(c.Theirs) != 0 {
 		middle, least, most := c.ratios()
 		ratio = fmt.Sprintf("%.2f", middle)
 		if least != most {

@@ -30,6 +30,12 @@ func TestRatiosAreTakenRoundByRound(t *testing.T) {
 	require.Equal(t, []float64{0, 0, 0}, []float64{middle, least, most})
 }
 
+func TestAPeerWithNothingHasNoRatio(t *testing.T) {
+	var b strings.Builder
+	(&comparison{Work: "answered", Unit: "%", Peer: "other", Ours: []float64{99}, Theirs: []float64{0}}).writeRow(&b)
+	require.Equal(t, "| answered | 99 % | 0 % (other) |  |\n", b.String())
+}
+
 func TestARunRenewsItsRowsAndKeepsWhatPeopleWrote(t *testing.T) {
 	docs := t.TempDir()
 	require.NoError(t, os.Mkdir(filepath.Join(docs, "inside"), 0o755))
