@@ -241,7 +241,7 @@ func (r *Replica) noteLeadership(rd raft.Ready) {
 		clear(r.acked)
 	}
 	if term != r.raftTerm {
-		r.reads.sent = 0 // a leader that has stepped down in its term still gets answers
+		r.reads.sent = 0
 	}
 	wasLeading := r.leading
 	r.raftTerm, r.raftLeader, r.raftRole = term, b.Lead, b.RaftState

@@ -64,8 +64,10 @@ func (r *Replica) objection(m *Message) error {
 	if typ == messageHowFar || typ == messageSoFar {
 		return nil // not for the library
 	}
-	// What was sent in this replica's own term answers what it sent in it.
-	term, current := g.GetTerm(), g.GetTerm() == r.raftTerm
+	// What was sent in this replica's own term answers what it sent in it. Only who leads or is about to knows
+	// what that was: a leader that has crashed has forgotten it, and the library overlooks answers to all others.
+	term := g.GetTerm()
+	current := term == r.raftTerm && (r.raftRole == raft.StateLeader || r.raftRole == raft.StateCandidate)
 	switch {
 	case term == 0 || term > r.raftTerm+maxTermsAhead:
 		return fmt.Errorf("term %d, where %d is known", term, r.raftTerm)

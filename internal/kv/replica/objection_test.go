@@ -65,6 +65,28 @@ func TestOddMessagesAreDroppedAndCounted(t *testing.T) {
 	}
 }
 
+// TestAnswersToALeaderThatHasCrashedAreNotOdd: it sends entries before they are on its disk, and starts again in the same term.
+func TestAnswersToALeaderThatHasCrashedAreNotOdd(t *testing.T) {
+	s := newStand(t)
+	term := s.lead()
+	s.sync()
+	s.crash()
+	s.round()
+	last := s.r.log.LastIndex()
+	require.Equal(t, term, s.r.raftTerm)
+	for _, m := range []*raftpb.Message{
+		{Type: raftpb.MsgAppResp.Enum(), Index: new(last + 1)},
+		{Type: raftpb.MsgHeartbeatResp.Enum(), Context: binary.LittleEndian.AppendUint64(nil, 7)},
+	} {
+		m.From, m.To, m.Term = new(uint64(2)), new(uint64(1)), new(term)
+		s.r.Step("b", Message{Raft: m})
+		s.sync()
+	}
+	require.Zero(t, s.r.Dropped())
+	require.False(t, s.r.leading)
+	require.LessOrEqual(t, s.r.rn.BasicStatus().GetCommit(), last)
+}
+
 // TestACommitOfWhatAnAppendHasJustCutWaits: the stored log still has the entries.
 func TestACommitOfWhatAnAppendHasJustCutWaits(t *testing.T) {
 	s := newStand(t)
