@@ -30,6 +30,16 @@ var togetherMutants = []mutant{
 		killers: []killer{ofOneMoment},
 	},
 	{
+		name: "write an undeclared key that is locked", breaks: "a script waits for transaction locks on keys that it does not declare",
+		file: "internal/kv/replica/parked.go", in: "func isWide(", old: " || c.Spec.UsesUndeclaredKeys(c.Args)", new: "",
+		killers: []killer{{nodeTests, "TestUndeclaredKeys"}},
+	},
+	{
+		name: "read an undeclared key that is locked", breaks: "a read-only script never sees half of a cross-partition transaction",
+		file: "internal/kv/command/context.go", in: "func (c *Context) Reaches(", old: "c.checkLocks && ", new: "false && ",
+		killers: []killer{{nodeTests, "TestUndeclaredKeys"}},
+	},
+	{
 		name: "exchange databases while others look", breaks: "nobody sees half of two databases that SWAPDB exchanges",
 		file: "internal/kv/command/everything.go", in: "func lockOn(", old: "return st.Document(store.Transactions, everythingLock)", new: "return nil",
 		killers: []killer{{nodeTests, "TestNobodySeesHalfOfTwoDatabases"}},

@@ -57,6 +57,9 @@ type Context struct {
 
 	brief, long bool // see TakesLong
 
+	// checkLocks: a read runs while the partition has transaction locks. metLock: it came to a locked key.
+	checkLocks, metLock bool
+
 	same bool // see WroteSame
 
 	hasRead bool // see noteRead
@@ -95,6 +98,10 @@ func (c *Context) Reaches(key []byte) bool {
 			c.missing = append(c.missing, bytes.Clone(key))
 		}
 		return key != nil
+	}
+	if c.checkLocks && blocksRead(c.Store, c.Partition, key) {
+		c.metLock = true
+		return false
 	}
 	return c.Partitions <= 1 || c.Store.Has(key)
 }
@@ -156,8 +163,11 @@ func (p *Contexts) Read(c *Call, st *store.Store, now int64, partition, partitio
 		return
 	}
 	if c.Locked = st.Documents(store.Transactions) > 0 && c.meetsLock(st, partition); !c.Locked {
+		ctx.checkLocks, ctx.metLock = !c.ReadAny && st.Documents(store.Transactions) > 0, false
 		c.Run(ctx)
-		if c.Witness != nil {
+		if c.Locked = ctx.metLock; c.Locked {
+			c.Out.Reset()
+		} else if c.Witness != nil {
 			c.Witness.Executed(partition, Revisions{st.Revision(), st.Revision(), st.Revision()})
 		}
 	}

@@ -30,6 +30,8 @@ type Plan struct {
 	gather bool
 	act    *Spread // what changes something
 	answer *Reply  // nil: that of the commands
+	// NeedsLocks: the call concerns whole partitions, so comparing key versions (Ask, View) cannot replace locking.
+	NeedsLocks bool
 	// Library, if set, gives a store the scripts that are known: they may run there.
 	Library func(*store.Store)
 	// Missing are keys that a script has reached and not named: nothing was done, and the call is to be planned
@@ -104,6 +106,10 @@ func (r *Router) Plan(c *Call, now int64, random uint64, reached [][]byte) (p *P
 			return nil, problem
 		}
 	}
+	if apart && p.lockUndeclared(commands) {
+		everything = true
+	}
+	p.NeedsLocks = everything
 	switch {
 	case apart && c.Spec.IsWrite():
 		if p.act = all; everything {

@@ -60,6 +60,8 @@ type Spec struct {
 	Reaching bool
 	// ReachesOut, if set for a Reaching one, tells whether the arguments of a call say that it may.
 	ReachesOut func(s *Spec, args [][]byte) bool
+	// Undeclared, if set, reports whether a call may use keys that it does not declare, in any partition.
+	Undeclared func(s *Spec, args [][]byte) bool
 	// Naming: it is a program with commands that concern keys which they do not name, wherever these lie, and no
 	// partition can execute it. A node leads it.
 	Naming bool

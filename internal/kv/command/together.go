@@ -161,10 +161,7 @@ func IsLocked(st *store.Store, key, but []byte) bool {
 // meetsLock tells whether a read has to wait, since others may have seen what a transaction has done while its
 // part of this partition is not done yet. In the partition that decides nobody has.
 func (c *Call) meetsLock(st *store.Store, partition uint32) bool {
-	return !c.ReadAny && c.Spec.AnyKey(c.Args, func(key []byte) bool {
-		l, locked := ParseLock(lockOn(st, key))
-		return locked && l.Decider != partition
-	})
+	return !c.ReadAny && c.Spec.AnyKey(c.Args, func(key []byte) bool { return blocksRead(st, partition, key) })
 }
 
 func lock(c *Context, args [][]byte, r *Reply) {

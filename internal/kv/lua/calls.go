@@ -26,6 +26,7 @@ var entrances = map[string]bool{"redis": true, "server": true, "_G": true, "getf
 
 // expression takes note of an expression, before it is rewritten. The parts of it are noted by themselves.
 func (c *calls) expression(e ast.Expr) {
+	c.keys.expression(e)
 	switch e := e.(type) {
 	case *ast.IdentExpr:
 		if entrances[e.Value] || c.short[e.Value] {

@@ -1,12 +1,52 @@
 package lua
 
-import "github.com/yuin/gopher-lua/ast"
+import (
+	"slices"
+
+	"github.com/yuin/gopher-lua/ast"
+)
 
 // keysCalled is what a script's text tells of the keys that its commands get: whether they are surely among KEYS.
 type keysCalled struct {
 	uses []use
 	// variables tells of each name whether it only ever stands for elements of KEYS.
 	variables map[string]bool
+	// mentions counts the uses of the name KEYS, and reads those among them that can neither change nor alias the table.
+	mentions, reads int
+}
+
+// keysReaders are the global functions that only read a table which is passed to them.
+var keysReaders = []string{"unpack", "ipairs", "pairs"}
+
+// expression counts the uses of KEYS in an expression, but not in its parts.
+func (k *keysCalled) expression(e ast.Expr) {
+	switch e := e.(type) {
+	case *ast.IdentExpr:
+		if isKeys(e) {
+			k.mentions++
+		}
+	case *ast.AttrGetExpr:
+		if isKeys(e.Object) {
+			k.reads++ // assignment notes it if the element is written
+		}
+	case *ast.UnaryLenOpExpr:
+		if isKeys(e.Expr) {
+			k.reads++
+		}
+	case *ast.FuncCallExpr:
+		if name, ok := e.Func.(*ast.IdentExpr); ok && len(e.Args) > 0 && isKeys(e.Args[0]) && slices.Contains(keysReaders, name.Value) {
+			k.reads++
+		}
+	}
+}
+
+// mayChange reports whether the script could put other names into KEYS, or make other names look like its elements.
+func (k *keysCalled) mayChange() bool {
+	isSet := func(name string) bool {
+		_, set := k.variables[name]
+		return set
+	}
+	return k.mentions != k.reads || isSet("KEYS") || slices.ContainsFunc(keysReaders, isSet)
 }
 
 // use is a call of a command. Each of its arguments is an element of KEYS, or a variable, or neither.
@@ -96,7 +136,7 @@ func (p *Program) Keeps(f func(command string, areKeys []bool) bool) bool {
 	if _, known := p.Commands(); !known {
 		return false
 	}
-	if _, changed := k.variables["KEYS"]; changed {
+	if k.mayChange() {
 		return false
 	}
 	for _, u := range k.uses {

@@ -87,7 +87,7 @@ func (t *together) begin() {
 	}
 	plan.Library, plan.Listed = n.lendScripts, t.listed
 	t.plan, t.id = plan, binary.LittleEndian.AppendUint64(nil, number)
-	if !t.call.Spec.IsWrite() && t.views < maxViews {
+	if !t.call.Spec.IsWrite() && !plan.NeedsLocks && t.views < maxViews {
 		t.views++
 		t.view()
 		return

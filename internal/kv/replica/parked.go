@@ -93,10 +93,9 @@ func withKeys(keys map[string]struct{}, c *Request) map[string]struct{} {
 	return keys
 }
 
-// isWide tells whether a write concerns keys that it does not name.
+// isWide reports whether a write may concern any key of the partition, so that every lock is in its way.
 func isWide(c *command.Call) bool {
-	return c.Spec.Scope == command.Partitions || c.Spec.Flags&command.WholeDatabase != 0 || command.LocksEverything(c.Spec, c.Args) ||
-		slices.ContainsFunc(c.Spec.KeySpecs, func(k command.KeySpec) bool { return k.Others != nil && k.Others(c.Args) })
+	return command.LocksEverything(c.Spec, c.Args) || c.Spec.UsesUndeclaredKeys(c.Args)
 }
 
 // meetsLock tells whether a write has to wait. coming are keys that will be locked before it. It needs the

@@ -114,6 +114,12 @@ func reachesOut(run *command.Spec, args [][]byte) bool {
 	if rest := args[fixedArgs:]; len(rest) > 0 && ring.IsMarked(rest[0]) {
 		return false // the whole database is in this one
 	}
+	return usesUndeclaredKeys(run, args)
+}
+
+// usesUndeclaredKeys reports whether a script may use keys outside KEYS. It returns false only if the script's text proves
+// that it does not; a function, or a script whose text the call does not carry, may.
+func usesUndeclaredKeys(run *command.Spec, args [][]byte) bool {
 	p, err := programs.script(args[textAt])
 	return len(args[textAt]) == 0 || err == nil && !p.Keeps(func(name string, areKeys []bool) bool {
 		spec := run.Table().Lookup([]byte(name))
@@ -122,7 +128,7 @@ func reachesOut(run *command.Spec, args [][]byte) bool {
 			return true // it is refused
 		case spec.Scope == command.Connection && len(spec.Subcommands) == 0:
 			return spec.Name != "select"
-		case len(spec.KeySpecs) == 1 && spec.FirstKey == 1 && spec.LastKey == 1:
+		case len(spec.KeySpecs) == 1 && spec.FirstKey == 1 && spec.LastKey == 1 && spec.Name != "move":
 			return len(areKeys) > 0 && areKeys[0]
 		}
 		return spec.HasKeys() && !spec.Reaching && !slices.Contains(areKeys, false)

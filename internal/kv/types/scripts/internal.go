@@ -61,11 +61,13 @@ var (
 		Name: runName, Arity: -1 - countAt, Format: format,
 		Flags: command.Write | command.DenyOOM | command.Internal, Scope: command.Key, KeySpecs: keysOfRun(command.KeyRW),
 		Run: execute, Asked: asked, Shorten: shorten, WhenFull: whenFull, Group: "scripting", Reaching: true, ReachesOut: reachesOut,
+		Undeclared: usesUndeclaredKeys,
 	}
 	reading = &command.Spec{
 		Name: readName, Arity: -1 - countAt, Format: format,
 		Flags: command.ReadOnly | command.Heavy | command.Internal, Scope: command.Key, KeySpecs: keysOfRun(command.KeyRO),
 		Run: execute, Asked: asked, Group: "scripting", Reaching: true, ReachesOut: reachesOut,
+		Undeclared: usesUndeclaredKeys,
 	}
 )
 

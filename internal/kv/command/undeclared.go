@@ -1,0 +1,64 @@
+package command
+
+import (
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
+
+// Transaction locks are taken on keys, so a command that finds its keys only while it runs (a script, SORT with BY or GET,
+// FLUSHDB) cannot be checked against them beforehand. Three rules keep such a command serializable:
+//
+//   - As a write, it waits at the leader until the partition has no lock at all (replica/parked.go). The leader decides
+//     this before the entry exists, so replicas of every version apply the same log with the same result.
+//   - As part of a cross-partition transaction, it locks its whole partition (Plan.lockUndeclared).
+//   - As a read, it runs at once, and is discarded and retried if it comes to a locked key (Context.Reaches).
+
+// UsesUndeclaredKeys reports whether a call may read or write keys that are not among its key arguments.
+func (s *Spec) UsesUndeclaredKeys(args [][]byte) bool {
+	switch {
+	case s.Scope == Partitions, s.Flags&WholeDatabase != 0:
+		return true
+	case s.Undeclared != nil:
+		return s.Undeclared(s, args)
+	case s.Program != nil:
+		uses := false
+		s.eachIn(args, func(s *Spec, args [][]byte) { uses = uses || s.UsesUndeclaredKeys(args) })
+		return uses
+	}
+	return slices.ContainsFunc(s.KeySpecs, func(k KeySpec) bool { return k.Others != nil && k.Others(args) })
+}
+
+// lockUndeclared adds a lock on the whole partition for each command that runs in its own partition and may use undeclared
+// keys there. It reports whether it added any.
+func (p *Plan) lockUndeclared(commands []*Call) (added bool) {
+	for _, c := range commands {
+		if c.Spec.HasKeys() && c.Spec.UsesUndeclaredKeys(c.Args) {
+			partition, _ := p.router.onePartition(c.Spec, c.Args)
+			p.place(partition).addKey(p.router.everything(partition))
+			added = true
+		}
+	}
+	return added
+}
+
+// blocksRead reports whether a read of key must wait for a transaction: one that may be committed in its deciding partition
+// while its writes are not yet applied in this one. The anchor of a single-partition database stands for all of its keys.
+func blocksRead(st *store.Store, partition uint32, key []byte) bool {
+	decidedElsewhere := func(document []byte) bool {
+		l, locked := ParseLock(document)
+		return locked && l.Decider != partition
+	}
+	if decidedElsewhere(lockOn(st, key)) {
+		return true
+	}
+	if database, name := ring.Named(key); ring.IsMarked(key) && len(name) == 0 {
+		for locked, document := range st.EachDocument(store.Transactions) {
+			if ring.Database([]byte(locked)) == database && decidedElsewhere(document) {
+				return true
+			}
+		}
+	}
+	return false
+}
