@@ -21,7 +21,7 @@ import (
 const (
 	// LatestFormat is the highest format of batches that this build reads. Who adds a
 	// command, or an option to one, raises it (see docs/inside/log-format.md).
-	LatestFormat = 4
+	LatestFormat = 5
 
 	batchHeader = 1 + 8 + 8 + 8
 )

@@ -18,7 +18,7 @@ type SplitOff struct {
 }
 
 var splitSpec = &Spec{
-	Name: "ringkv.split", Arity: 3, Format: splitFormat, Flags: Write | Internal, Scope: OnePartition,
+	Name: "ringkv.split", Arity: 3, Format: SplitFormat, Flags: Write | Internal, Scope: OnePartition,
 	Run: func(c *Context, args [][]byte, r *Reply) {
 		into, err := strconv.ParseUint(string(args[1]), 10, 32)
 		splits, err2 := strconv.Atoi(string(args[2]))
@@ -31,8 +31,8 @@ var splitSpec = &Spec{
 	},
 }
 
-// splitFormat is that of batches since which builds can split partitions.
-const splitFormat = 4
+// SplitFormat is the first batch format in which partitions can split.
+const SplitFormat = 4
 
 // Splitting has the command by which a partition is split.
 var Splitting = []*Spec{splitSpec}

@@ -105,7 +105,7 @@ func (r *Replica) proposeSplit(s *splitting) {
 	r.proposals.sequence++
 	payload := command.AppendBatchHeader(nil, r.id, r.proposals.sequence, r.stamp())
 	payload = command.AppendCommand(payload, command.Split(command.SplitOff{Into: s.into, Splits: r.shape.Splits}))
-	command.SetFormat(payload, command.LatestFormat)
+	command.SetFormat(payload, command.SplitFormat)
 	s.proposed = true
 	if err := r.replicate(payload); err != nil {
 		s.proposed = false
