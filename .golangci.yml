@@ -118,6 +118,7 @@ linters:
           allow:
             - github.com/ringkv/ringkv/internal/kv/command # how replies are encoded
             - github.com/ringkv/ringkv/internal/kv/lua
+            - github.com/ringkv/ringkv/test/need
           deny: *ours
         types:
           list-mode: lax
@@ -140,6 +141,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/keyspace # how snapshots have elements
             - github.com/ringkv/ringkv/internal/kv/ring # which database a key is in
             - github.com/ringkv/ringkv/internal/kv/store
+            - github.com/ringkv/ringkv/test/need
           deny: *ours
         catalog:
           list-mode: lax
@@ -179,6 +181,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/ring # which keys go where
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/vfs/golden
+            - github.com/ringkv/ringkv/test/need
           deny: *ours
         notify:
           list-mode: lax
@@ -244,6 +247,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/types/streams # how clients wait for entries
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/internal/kv/wal
+            - github.com/ringkv/ringkv/test/need
           deny: *ours
         resp:
           list-mode: lax
@@ -264,6 +268,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/types/hyperloglog # whose counting PFSELFTEST checks
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/internal/respclient # to whom keys migrate
+            - github.com/ringkv/ringkv/test/need
           deny: *ours
         rpc:
           list-mode: lax
@@ -286,6 +291,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/wal # and the size of its log
             - github.com/ringkv/ringkv/internal/kv/transport # a third opens a peer port
             - github.com/ringkv/ringkv/internal/kv/vfs
+            - github.com/ringkv/ringkv/test/need
           deny: *ours
         coordinator:
           list-mode: lax
@@ -312,6 +318,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/coordinator
             - github.com/ringkv/ringkv/internal/kv/ring # which databases are whole
             - github.com/ringkv/ringkv/internal/kv/vfs
+            - github.com/ringkv/ringkv/test/need
           deny: *ours
         pki:
           list-mode: lax
@@ -351,6 +358,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/rdb
             - github.com/ringkv/ringkv/internal/kv/ring # what slot a key is in
             - github.com/ringkv/ringkv/internal/kv/store
+            - github.com/ringkv/ringkv/test/need
           deny: *ours
         target:
           list-mode: lax

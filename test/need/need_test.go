@@ -1,0 +1,44 @@
+package need
+
+import (
+	"fmt"
+	"runtime"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// recorder notes how a test was ended.
+type recorder struct {
+	testing.TB
+	outcome string
+}
+
+func (r *recorder) Skip(args ...any) {
+	r.outcome = "skipped: " + fmt.Sprint(args...)
+	runtime.Goexit()
+}
+
+func (r *recorder) Fatalf(format string, args ...any) {
+	r.outcome = "failed: " + fmt.Sprintf(format, args...)
+	runtime.Goexit()
+}
+
+func outcome(t *testing.T, test func(testing.TB)) string {
+	r, done := &recorder{TB: t, outcome: "ran"}, make(chan struct{})
+	go func() {
+		defer close(done)
+		test(r)
+	}()
+	<-done
+	return r.outcome
+}
+
+func TestMissingSoftwareSkipsATestExceptInCI(t *testing.T) {
+	for ci, want := range map[string]string{"": "skipped", "false": "skipped", "true": "failed", "1": "failed"} {
+		t.Setenv("CI", ci)
+		require.Regexp(t, "^"+want+": .*package some-tools", outcome(t, func(t testing.TB) { Program(t, "no-such-program", "some-tools") }))
+		require.Regexp(t, "^"+want+": .*package python3-x", outcome(t, func(t testing.TB) { Python(t, "no_such_module", "python3-x") }))
+		require.Equal(t, "ran", outcome(t, func(t testing.TB) { Program(t, "go", "golang") }))
+	}
+}
