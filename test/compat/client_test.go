@@ -2,12 +2,13 @@ package compat
 
 import (
 	"fmt"
-	"os"
 	"regexp"
 	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/test/need"
 )
 
 // client is a library or a program under test, on one port of the cluster. Errors
@@ -77,8 +78,5 @@ func TestClientsFindWhatTheyExpect(t *testing.T) {
 // missing skips a test whose program is not installed; in CI everything is.
 func missing(t *testing.T, format string, args ...any) {
 	t.Helper()
-	if os.Getenv("CI") == "true" {
-		t.Fatalf(format, args...)
-	}
-	t.Skipf(format, args...)
+	need.Missing(t, format, args...)
 }

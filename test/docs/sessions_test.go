@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -15,6 +16,8 @@ import (
 
 	"github.com/creack/pty"
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/test/need"
 )
 
 // patience is how long a command of a page, and what it shows, may take.
@@ -38,7 +41,8 @@ func TestSessionsHappen(t *testing.T) {
 			continue
 		}
 		t.Run(p.name, func(t *testing.T) {
-			s := open(t, filepath.Join(root, filepath.Dir(p.name)))
+			path := needPrograms(t, lines)
+			s := open(t, filepath.Join(root, filepath.Dir(p.name)), path)
 			for i := 0; i < len(lines); {
 				command, ok := strings.CutPrefix(lines[i], "$ ")
 				require.True(t, ok, "%q follows no command", lines[i])
@@ -52,6 +56,28 @@ func TestSessionsHappen(t *testing.T) {
 	}
 }
 
+// needPrograms skips a session if a program that it runs is not installed, and returns the PATH for it.
+func needPrograms(t *testing.T, lines []string) (path string) {
+	t.Helper()
+	runs := func(pattern string) bool {
+		return slices.ContainsFunc(lines, regexp.MustCompile(`^\$ (.*[ (|])?`+pattern+`\b`).MatchString)
+	}
+	need.Program(t, "bash", "bash")
+	for name, debianPackage := range map[string]string{"redis-cli": "redis-tools", "curl": "curl", "pgrep": "procps", "jq": "jq"} {
+		if runs(name) {
+			need.Program(t, name, debianPackage)
+		}
+	}
+	if runs("curl .*--json") && exec.Command("curl", "--json", "{}", "--version").Run() != nil {
+		need.Missing(t, "this curl has no --json: install curl 7.82 or later")
+	}
+	path = os.Getenv("PATH")
+	if runs("python3") {
+		path = filepath.Dir(need.Python(t, "redis", "python3-redis")) + ":" + path
+	}
+	return programs + ":" + path
+}
+
 // session is a shell on a terminal.
 type session struct {
 	t     *testing.T
@@ -63,7 +89,7 @@ type session struct {
 
 // open starts a shell in a new folder that has the page's other files. It ends with all
 // that it started.
-func open(t *testing.T, beside string) *session {
+func open(t *testing.T, beside, path string) *session {
 	t.Helper()
 	dir := t.TempDir()
 	files, err := filepath.Glob(filepath.Join(beside, "*.py"))
@@ -78,7 +104,10 @@ func open(t *testing.T, beside string) *session {
 	require.NoError(t, pty.Setsize(tty, &pty.Winsize{Rows: 40, Cols: 120}))
 	shell := exec.Command("bash", "--norc")
 	shell.Dir, shell.Stdout, shell.Stderr = dir, tty, tty
-	shell.Env = append(os.Environ(), "PATH="+programs+":/usr/bin:"+os.Getenv("PATH"), "HOME="+dir, "NO_COLOR=1")
+	shell.Env = append(os.Environ(), "PATH="+path, "HOME="+dir, "NO_COLOR=1")
+	if home, err := os.UserHomeDir(); err == nil && os.Getenv("PYTHONUSERBASE") == "" {
+		shell.Env = append(shell.Env, "PYTHONUSERBASE="+filepath.Join(home, ".local")) // modules from pip install --user
+	}
 	shell.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	input, err := shell.StdinPipe()
 	require.NoError(t, err)

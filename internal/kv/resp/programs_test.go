@@ -13,6 +13,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
+
+	software "github.com/ringkv/ringkv/test/need" // this package has a type named need
 )
 
 func TestGoRedis(t *testing.T) {
@@ -122,11 +124,7 @@ func TestGoRedisTransactions(t *testing.T) {
 // program returns the path of a program, or skips the test.
 func program(t testing.TB, name, pkg string) string {
 	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil {
-		t.Skipf("%s is not installed (Debian package %s)", name, pkg)
-	}
-	return path
+	return software.Program(t, name, pkg)
 }
 
 func TestRedisCLI(t *testing.T) {

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/test/need"
 )
 
 func TestKeysAsPlainHTTPResources(t *testing.T) {
@@ -258,10 +260,7 @@ func TestAWatchAsLinesOfJSON(t *testing.T) {
 
 func TestCurlCanUseIt(t *testing.T) {
 	t.Parallel()
-	curl, err := exec.LookPath("curl")
-	if err != nil {
-		t.Skip("curl is not installed")
-	}
+	curl := need.Program(t, "curl", "curl")
 	s := startCluster(t, 1, 2, 1)[0]
 	run := func(args ...string) string {
 		out, err := exec.Command(curl, append([]string{"--silent", "--show-error", "--fail-with-body"}, args...)...).CombinedOutput()
