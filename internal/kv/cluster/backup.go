@@ -28,6 +28,10 @@ type Backups struct {
 	LogSeconds int `json:"logSeconds,omitempty"`
 	// Verify is how often the newest backup is read back.
 	Verify VerifyInterval `json:"verify,omitempty"`
+	// Spec is an opaque description of the cluster, such as its KVCluster spec. Every backup records it: see FoundBackup.Spec.
+	Spec string `json:"spec,omitempty"`
+	// Identity is recorded in every backup, so that people can tell the clusters in a location apart.
+	Identity Identity `json:"identity,omitzero"`
 }
 
 // VerifyInterval is how often backups are read back.
@@ -45,18 +49,20 @@ type BackupReason string
 
 // What can be wrong with backups.
 const (
-	BackupBucketNotFound     BackupReason = "BucketNotFound"
-	BackupBucketUnreachable  BackupReason = "BucketUnreachable"
-	BackupBucketFull         BackupReason = "BucketFull"
-	BackupCredentialsRefused BackupReason = "CredentialsRefused"
-	BackupNotFound           BackupReason = "BackupNotFound" // there is no such backup, or none at all
-	BackupDamaged            BackupReason = "BackupDamaged"  // an object is missing, or is not what was written
-	BackupTooNew             BackupReason = "BackupTooNew"   // a later build wrote it
-	BackupNotCovered         BackupReason = "NotCovered"     // no backup and log reach that moment
-	BackupNotEnoughRoom      BackupReason = "NotEnoughRoom"  // memory or volumes of the nodes
-	BackupLogBehind          BackupReason = "LogBehind"      // the newest writes are not archived
-	BackupMissed             BackupReason = "ScheduleMissed"
-	BackupFailed             BackupReason = "BackupFailed" // anything else; the message says what
+	BackupBucketNotFound       BackupReason = "BucketNotFound"
+	BackupBucketUnreachable    BackupReason = "BucketUnreachable"
+	BackupBucketFull           BackupReason = "BucketFull"
+	BackupCredentialsRefused   BackupReason = "CredentialsRefused"
+	BackupNotFound             BackupReason = "BackupNotFound"       // there is no such backup, or none at all
+	BackupAmbiguous            BackupReason = "SeveralClusters"      // the location has backups of several clusters; the message lists them
+	BackupCertificateUntrusted BackupReason = "CertificateUntrusted" // the store's TLS certificate cannot be verified
+	BackupDamaged              BackupReason = "BackupDamaged"        // an object is missing, or is not what was written
+	BackupTooNew               BackupReason = "BackupTooNew"         // a later build wrote it
+	BackupNotCovered           BackupReason = "NotCovered"           // no backup and log reach that moment
+	BackupNotEnoughRoom        BackupReason = "NotEnoughRoom"        // memory or volumes of the nodes
+	BackupLogBehind            BackupReason = "LogBehind"            // the newest writes are not archived
+	BackupMissed               BackupReason = "ScheduleMissed"
+	BackupFailed               BackupReason = "BackupFailed" // anything else; the message says what
 )
 
 // BackupProblem is an error of backups, for programs and people. It crosses the admin
@@ -75,6 +81,8 @@ type Backup struct {
 	Name string `json:"name"`
 	// ClusterID is that of the cluster that made it.
 	ClusterID string `json:"clusterID"`
+	// Identity is the name of that cluster, if the backup records it.
+	Identity Identity `json:"identity,omitzero"`
 	// Taken is the moment that the backup is of.
 	Taken Millis `json:"taken"`
 	Keys  uint64 `json:"keys"`
@@ -119,6 +127,8 @@ type BackupsStatus struct {
 	// ArchivedTo is the moment up to which every write is in the place, in a backup or in the
 	// archived log.
 	ArchivedTo Millis `json:"archivedTo,omitempty"`
+	// Others are the other clusters that have backups in the location, the most recent first. See EarlierBackups.
+	Others []BackupSource `json:"others,omitempty"`
 }
 
 // StartBackup asks for a backup now.
@@ -152,6 +162,13 @@ type BackupAdmin interface {
 // RestoreWish says what a new cluster should begin with.
 type RestoreWish struct {
 	Place BackupPlace `json:"place"`
+	// Cluster selects whose backups are restored: a cluster ID, NAME or NAMESPACE/NAME. It is required if the location has
+	// several clusters and Backup does not identify one. Of clusters with the same name, one that was restored from another
+	// after that one's last write replaces it; otherwise the ID is required.
+	Cluster string `json:"cluster,omitempty"`
+	// IfExists asks for FoundBackup.None instead of BackupNotFound if the location is readable and has no backup that could
+	// be of the selected cluster. Every other problem is still an error.
+	IfExists bool `json:"ifExists,omitempty"`
 	// Backup is the name of one, as NAME or CLUSTERID/NAME; empty: the newest, or that before At.
 	Backup string `json:"backup,omitempty"`
 	// At is the moment to go back to; 0: that of the backup, or the newest if none is named.
@@ -164,6 +181,10 @@ type RestoreWish struct {
 type FoundBackup struct {
 	Restore Restore `json:"restore"`
 	Backup  Backup  `json:"backup"`
+	// Spec is the Backups.Spec that the cluster had when the backup was taken.
+	Spec string `json:"spec,omitempty"`
+	// None answers RestoreWish.IfExists: there is nothing to restore, and the other fields are empty.
+	None bool `json:"none,omitempty"`
 }
 
 // Restore is what the first content of a cluster is made from. It is in the first map, and

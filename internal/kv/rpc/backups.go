@@ -23,6 +23,9 @@ func routeBackups(mux *http.ServeMux, path string, b cluster.BackupAdmin) {
 	mux.HandleFunc("POST "+path+"/verify", ask(b.VerifyBackup))
 	mux.HandleFunc("POST "+path+"/delete", call(b.DeleteBackup))
 	mux.HandleFunc("POST "+path+"/find", ask(b.FindBackup))
+	if lister, ok := b.(cluster.BackupLister); ok {
+		mux.HandleFunc("POST "+path+"/location", ask(lister.ListLocation))
+	}
 }
 
 var _ cluster.BackupAdmin = (*Client)(nil)
@@ -50,6 +53,11 @@ func (c *Client) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error 
 // FindBackup implements cluster.BackupAdmin.
 func (c *Client) FindBackup(ctx context.Context, r cluster.RestoreWish) (*cluster.FoundBackup, error) {
 	return answerOf[cluster.FoundBackup](ctx, c, http.MethodPost, "backups/find", r)
+}
+
+// ListLocation implements cluster.BackupLister.
+func (c *Client) ListLocation(ctx context.Context, r cluster.ListLocation) (*cluster.BackupLocation, error) {
+	return answerOf[cluster.BackupLocation](ctx, c, http.MethodPost, "backups/location", r)
 }
 
 func answerOf[A any](ctx context.Context, c *Client, method, name string, body any) (*A, error) {

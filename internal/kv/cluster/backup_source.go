@@ -1,0 +1,92 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Identity is the name by which people know a cluster. Unlike the cluster ID it stays the same when the cluster is recreated.
+type Identity struct {
+	Namespace string `json:"namespace,omitempty"` // empty outside Kubernetes
+	Name      string `json:"name,omitempty"`      // empty: not known
+}
+
+// String returns NAMESPACE/NAME, NAME, or "" if the name is not known.
+func (i Identity) String() string {
+	if i.Namespace == "" {
+		return i.Name
+	}
+	return i.Namespace + "/" + i.Name
+}
+
+// BackupSource summarizes the backups of one cluster in a location.
+type BackupSource struct {
+	ClusterID string `json:"clusterID"`
+	// Identity is the newest one that its backups record. Backups of earlier releases have none.
+	Identity Identity `json:"identity,omitzero"`
+	// RestoredFrom is the ID of the cluster whose backup this one started with.
+	RestoredFrom string `json:"restoredFrom,omitempty"`
+	// Backups counts the complete backups, the oldest of which was taken at Oldest.
+	Backups int    `json:"backups"`
+	Oldest  Millis `json:"oldest"`
+	// Newest is the newest backup that is not damaged or, if all are, the newest one.
+	Newest Backup `json:"newest"`
+	// Earlier is set in BackupsStatus.Others: the reporting cluster started empty, and this one may be its predecessor.
+	Earlier bool `json:"earlier,omitempty"`
+}
+
+// ListLocation asks which clusters have backups in a location.
+type ListLocation struct {
+	Place BackupPlace `json:"place"`
+	// ForRestore uses the node's restore credentials instead of its backup credentials.
+	ForRestore bool `json:"forRestore,omitempty"`
+}
+
+// BackupLocation is the answer to ListLocation.
+type BackupLocation struct {
+	Clusters []BackupSource `json:"clusters,omitempty"` // the most recent first
+}
+
+// BackupLister is implemented by every node, also before it belongs to a cluster. Errors are those of BackupAdmin.
+type BackupLister interface {
+	ListLocation(ctx context.Context, r ListLocation) (*BackupLocation, error)
+}
+
+// Matches reports whether a RestoreWish.Cluster selects the source.
+func (s *BackupSource) Matches(selector string) bool {
+	return selector != "" && (selector == s.ClusterID || selector == s.Identity.Name || selector == s.Identity.String())
+}
+
+// String describes the source in one line.
+func (s *BackupSource) String() string {
+	name := s.Identity.String()
+	if name == "" {
+		name = "unnamed"
+	}
+	if s.RestoredFrom != "" {
+		name += ", restored from " + s.RestoredFrom
+	}
+	keys := fmt.Sprintf("%d keys", s.Newest.Keys)
+	if s.Newest.Keys == 1 {
+		keys = "1 key"
+	}
+	until := time.UnixMilli(int64(max(s.Newest.RestorableTo, s.Newest.Taken))).UTC().Format(time.RFC3339)
+	return fmt.Sprintf("%s (%s, %s, restorable until %s)", s.ClusterID, name, keys, until)
+}
+
+// EarlierBackups returns a warning if the cluster started empty although its location has backups of a possible predecessor,
+// and "" otherwise.
+func (s *BackupsStatus) EarlierBackups() string {
+	var earlier []string
+	for i := range s.Others {
+		if s.Others[i].Earlier {
+			earlier = append(earlier, s.Others[i].String())
+		}
+	}
+	if len(earlier) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("this cluster started empty, but %s has backups of an earlier cluster: %s", s.Settings.Place.URL, strings.Join(earlier, "; "))
+}
