@@ -9,7 +9,7 @@ var amongSpec = &Spec{
 	Flags: Write | Internal, Scope: Key, KeySpecs: []KeySpec{{Flags: KeyRO, Begin: 2, Step: 1}},
 	Run: func(c *Context, args [][]byte, r *Reply) {
 		if spec := c.Table.Executable(args[1:]); spec != nil && spec.isQuickRead(args[1:]) {
-			c.Execute(spec, args[1:], r)
+			c.ExecuteWithin(spec, args[1:], r)
 		} else {
 			r.Error("ERR malformed read")
 		}

@@ -46,8 +46,9 @@ type Call struct {
 	// waiter. It must not block.
 	OnComplete func(*Call)
 
-	state atomic.Uint32
-	wake  chan struct{}
+	allowance Allowance // see Charge
+	state     atomic.Uint32
+	wake      chan struct{}
 }
 
 // Client is whoever sends calls: a connection, or a request over HTTP. One that gives up
@@ -134,8 +135,7 @@ func (c *Call) Reset(spec *Spec, args [][]byte, proto uint8) {
 	c.Brief, c.TakesLong, c.Locked, c.Splits, c.Astray = false, false, false, 0, false
 	c.ReadAny, c.Cluster, c.Audience, c.Client, c.Deadline, c.OnComplete = false, false, Inside, nil, time.Time{}, nil
 	c.Witness, c.Trail = nil, nil
-	c.Out.Reset()
-	c.Out.Proto = proto
+	c.Out = Reply{Buf: c.Out.Buf[:0], Proto: proto}
 	if c.wake == nil {
 		c.wake = make(chan struct{}, 1)
 	}
@@ -143,6 +143,13 @@ func (c *Call) Reset(spec *Spec, args [][]byte, proto uint8) {
 	case <-c.wake: // left by a Done that nobody received from
 	default:
 	}
+	c.state.Store(pending)
+}
+
+// Repeat prepares a complete call to be submitted again. Its reply is dropped.
+func (c *Call) Repeat() {
+	c.Brief, c.TakesLong, c.Locked, c.Splits, c.Astray = false, false, false, 0, false
+	c.Out = Reply{Proto: c.Out.Proto}
 	c.state.Store(pending)
 }
 

@@ -164,7 +164,7 @@ func (p *Contexts) Read(c *Call, st *store.Store, now int64, partition, partitio
 	}
 	if c.Locked = st.Documents(store.Transactions) > 0 && c.meetsLock(st, partition); !c.Locked {
 		ctx.checkLocks, ctx.metLock = !c.ReadAny && st.Documents(store.Transactions) > 0, false
-		c.Run(ctx)
+		c.runRead(ctx)
 		if c.Locked = ctx.metLock; c.Locked {
 			c.Out.Reset()
 		} else if c.Witness != nil {

@@ -99,6 +99,6 @@ func (c *Context) Scanned(next uint64, f *Found, r *Reply) {
 		r.Bulk(strconv.AppendUint(digits[:0], next, 10))
 		r.Array(f.n)
 	}
-	r.Buf = append(r.Buf, f.replies.Buf...)
+	r.Raw(f.replies.Buf)
 	c.Keep(f.replies.Buf)
 }

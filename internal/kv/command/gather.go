@@ -63,11 +63,20 @@ func (p *Plan) runIn(c *Context) {
 		p.Library(c.Store)
 	}
 	replies := &Spread{router: p.router}
-	for _, command := range commands {
+	var out Reply // of all commands, so that the limit holds for their sum
+	out.allowance = p.call.Allowance()
+	ends := make([]int, len(commands))
+	for i, command := range commands {
 		if pattern, ok := command.Spec.NamesAsked(command.Args); ok {
 			c.HasNames(pattern)
 		}
-		c.Execute(command.Spec, command.Args, &command.Out)
+		out.Proto = command.Out.Proto
+		c.ExecuteWithin(command.Spec, command.Args, &out)
+		ends[i] = len(out.Buf)
+	}
+	from := 0
+	for i, command := range commands {
+		command.Out.Buf, from = out.Buf[from:ends[i]:ends[i]], ends[i]
 		replies.whole = append(replies.whole, spreadCommand{call: command, parts: []Part{{Call: command}}})
 	}
 	p.answer = p.replyOf(replies)

@@ -15,6 +15,17 @@ func combine(c *Call, parts []Part) {
 	if combineErrors(c, parts) {
 		return
 	}
+	size := 0
+	for _, p := range parts {
+		size += len(p.Call.Out.Buf)
+	}
+	if size > longestReply && !c.Spec.IsWrite() {
+		out.Error(ErrReplyTooLong)
+		return
+	}
+	if size > freeReply {
+		out.Buf = slices.Grow(out.Buf, size+headRoom) // the parts have paid for this copy
+	}
 	var ok bool
 	switch c.Spec.Merge {
 	case MergeSum:

@@ -77,6 +77,7 @@ func Refused(reply []byte) *Steps {
 func (r *Router) Plan(c *Call, now int64, random uint64, reached [][]byte) (p *Plan, problem string) {
 	// The client can use its call for another one before all is cleared away.
 	p = &Plan{router: r, call: NewCall(c.Spec, c.Args, c.Out.Proto), now: now, random: random}
+	p.call.ChargeTo(c.Allowance())
 	watched, commands, ok := c.commands()
 	if !ok {
 		return nil, errMalformed
@@ -343,7 +344,19 @@ func (p *Plan) Reply() []byte {
 func (p *Plan) replyOf(s *Spread) *Reply {
 	r := &Reply{Proto: p.call.Out.Proto}
 	replies := s.replies()
-	if strings.HasPrefix(p.call.Spec.Name, "ringkv.exec") {
+	isExec, size := strings.HasPrefix(p.call.Spec.Name, "ringkv.exec"), 0
+	for _, reply := range replies {
+		size += len(reply)
+	}
+	switch {
+	case size > longestReply && !p.call.Spec.IsWrite():
+		r.Error(ErrReplyTooLong)
+		return r
+	case !isExec && len(replies) == 1:
+		r.Buf = replies[0]
+		return r
+	}
+	if r.Buf = make([]byte, 0, size+headRoom); isExec {
 		r.Array(len(replies))
 	}
 	for _, reply := range replies {

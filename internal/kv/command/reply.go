@@ -13,10 +13,11 @@ type Reply struct {
 	Buf []byte
 	// Proto is the protocol version; anything below 3 means 2.
 	Proto uint8
+	metering
 }
 
 // Reset empties the reply and keeps its buffer and version.
-func (r *Reply) Reset() { r.Buf = r.Buf[:0] }
+func (r *Reply) Reset() { r.Buf, r.skipped, r.dropped = r.Buf[:0], 0, 0 }
 
 // IsError tells whether the reply begins with an error.
 func (r *Reply) IsError() bool { return len(r.Buf) > 0 && r.Buf[0] == '-' }
@@ -27,10 +28,20 @@ func (r *Reply) head(kind byte, n int) {
 	r.crlf()
 }
 
+// aggregate begins a reply that has n elements.
+func (r *Reply) aggregate(kind byte, n int) {
+	if r.hasRoom(int64(n), 0) {
+		r.head(kind, n)
+	}
+}
+
 func (r *Reply) crlf() { r.Buf = append(r.Buf, '\r', '\n') }
 
 // Int adds an integer.
 func (r *Reply) Int(n int64) {
+	if !r.hasRoom(n, 0) {
+		return
+	}
 	r.Buf = append(r.Buf, ':')
 	r.Buf = strconv.AppendInt(r.Buf, n, 10)
 	r.crlf()
@@ -52,6 +63,9 @@ func (r *Reply) Bool(b bool) {
 
 // Bulk adds a string of any bytes, which is copied.
 func (r *Reply) Bulk(b []byte) {
+	if !r.hasRoom(int64(len(b)), len(b)+2) {
+		return
+	}
 	r.head('$', len(b))
 	r.Buf = append(r.Buf, b...)
 	r.crlf()
@@ -69,6 +83,9 @@ func (r *Reply) BulkOf(parts ...[]byte) {
 	for _, p := range parts {
 		n += len(p)
 	}
+	if !r.hasRoom(int64(n), n+2) {
+		return
+	}
 	r.head('$', n)
 	for _, p := range parts {
 		r.Buf = append(r.Buf, p...)
@@ -78,6 +95,9 @@ func (r *Reply) BulkOf(parts ...[]byte) {
 
 // BulkString is Bulk for a string.
 func (r *Reply) BulkString(s string) {
+	if !r.hasRoom(int64(len(s)), len(s)+2) {
+		return
+	}
 	r.head('$', len(s))
 	r.Buf = append(r.Buf, s...)
 	r.crlf()
@@ -101,6 +121,9 @@ func (r *Reply) Double(f float64) {
 	text := AppendDouble(room[:0], f)
 	if r.Proto < 3 {
 		r.Bulk(text)
+		return
+	}
+	if n := len(text) + 3; n > cap(r.Buf)-len(r.Buf) && !r.grow(n) {
 		return
 	}
 	r.Buf = append(r.Buf, ',')
@@ -154,23 +177,23 @@ func (r *Reply) Error(s string) {
 }
 
 // Array begins an array: n replies follow.
-func (r *Reply) Array(n int) { r.head('*', n) }
+func (r *Reply) Array(n int) { r.aggregate('*', n) }
 
 // Map begins a map: n keys with their values follow. In version 2 it is an array
 // of twice the length.
 func (r *Reply) Map(n int) {
 	if r.Proto >= 3 {
-		r.head('%', n)
+		r.aggregate('%', n)
 		return
 	}
-	r.head('*', 2*n)
+	r.aggregate('*', 2*n)
 }
 
 // Set begins a set: n replies follow. In version 2 it is an array.
 func (r *Reply) Set(n int) {
 	if r.Proto >= 3 {
-		r.head('~', n)
+		r.aggregate('~', n)
 		return
 	}
-	r.head('*', n)
+	r.aggregate('*', n)
 }

@@ -274,6 +274,7 @@ func (r *Router) splitKeys(dst []Part, c *Call) []Part {
 func (c *Call) NewPart(args [][]byte) *Call {
 	p := NewCall(c.Spec, args, c.Out.Proto)
 	p.ReadAny, p.Deadline, p.Witness = c.ReadAny, c.Deadline, c.Witness
+	p.ChargeTo(c.Allowance())
 	return p
 }
 
@@ -284,6 +285,7 @@ func Gather(c *Call, parts []Part) {
 	if len(parts) == 0 || parts[0].Call == c {
 		return
 	}
+	c.Allowance().WillCopy()
 	own := append([]Part(nil), parts...) // the caller uses its slice again
 	left := new(atomic.Int32)
 	left.Store(int32(len(own)))

@@ -85,7 +85,7 @@ func (s *share) take(reply []byte) bool {
 		return false
 	}
 	for i, e := range elements {
-		s.calls[i].Out.Buf = append(s.calls[i].Out.Buf[:0], e...)
+		s.calls[i].Out.Buf = e[:len(e):len(e)]
 	}
 	return true
 }

@@ -222,6 +222,9 @@ func decide(c *Context, args [][]byte, r *Reply) {
 	p.run(c, r)
 	unlock(c, id, keys)
 	d := Decision{Kind: Decided, Time: c.Now, Reply: r.Buf[from:], Others: args[2]}
+	if !r.IsComplete() {
+		d.Reply = nil // it is long, and replicas may have left out different parts
+	}
 	c.Store.PutDocument(store.Decisions, string(id), d.encode())
 }
 

@@ -224,7 +224,7 @@ func (p program) run(c *Context, r *Reply) {
 	var room [16][]byte
 	for args, ok := p.commands.Next(room[:0]); ok; args, ok = p.commands.Next(args) {
 		r.Proto = args[0][0]
-		c.Execute(c.Table.Executable(args[1:]), args[1:], r)
+		c.ExecuteWithin(c.Table.Executable(args[1:]), args[1:], r)
 	}
 	r.Proto = proto
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"math"
+	"strconv"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/catalog"
@@ -20,6 +21,8 @@ type remoteOrigin struct {
 	from  cluster.NodeID
 	id    uint64
 	first bool // no earlier write of the partition was under way there
+	// account pays for the reply; nil: it is not charged.
+	account *command.Account
 }
 
 // remoteCall is all that a forwarded call needs here, in one allocation.
@@ -28,6 +31,7 @@ type remoteCall struct {
 	call    command.Call // nobody waits for it: it ends in answerRemote
 	origin  remoteOrigin
 	sent    replica.Sent
+	account command.Account
 	reply   [24]byte
 }
 
@@ -57,6 +61,9 @@ func (n *Node) forward(leads *cluster.Leadership, c *replica.Request) {
 	}
 	if c.IsWrite() && c.Wait == nil && !isErrand(c) && format >= namesFormat {
 		n.address(leads.Term, c, &request)
+	}
+	if format >= replyLimitFormat {
+		request.ReplyLimit = uint32(c.Call.ForwardLimit())
 	}
 	n.forwards.put(id, forwarded{request: c, to: to})
 	err := n.transport.SendForward(to, &request)
@@ -92,6 +99,7 @@ func (n *Node) Forward(from cluster.NodeID, req *transport.ForwardRequest) {
 	}
 	a := &remoteCall{origin: origin, call: command.Call{Spec: spec, Args: req.Args, Splits: req.Splits}}
 	a.call.Out.Buf, a.call.Out.Proto = a.reply[:0], req.Proto
+	chargeForwarded(n.budget, a, req.ReplyLimit)
 	c := &a.request
 	*c = replica.Request{
 		Call: &a.call, Partition: req.Partition, Origin: &a.origin,
@@ -121,6 +129,7 @@ func (n *Node) answerRemote(o remoteOrigin, c *replica.Request, outcome replica.
 		if seen, ok := c.Call.Witness.(*command.Record); ok {
 			reply.Before, reply.Seen, reply.After = seen.Before, seen.Seen, seen.After
 		}
+		deferForwarded(n.budget, c.Call, reply)
 	case replica.Unknown:
 		reply.Status = transport.ForwardUnknown
 	case replica.NotExecuted:
@@ -130,7 +139,7 @@ func (n *Node) answerRemote(o remoteOrigin, c *replica.Request, outcome replica.
 	if size := len(reply.Reply); size >= announceFrom {
 		n.transport.SendForwardReply(o.from, announcement(o.id, size))
 	}
-	n.transport.SendForwardReply(o.from, reply)
+	n.sendCharged(o, reply)
 }
 
 // ForwardReply implements transport.Handler.
@@ -147,10 +156,14 @@ func (n *Node) ForwardReply(from cluster.NodeID, reply *transport.ForwardReply) 
 	}
 	switch reply.Status {
 	case transport.ForwardOK:
-		f.request.Call.Out.Buf = append(f.request.Call.Out.Buf[:0], reply.Reply...)
+		f.request.Call.Receive(f.request.Partition, reply.Reply)
 		if w := f.request.Call.Witness; w != nil && reply.After > 0 {
 			w.Executed(f.request.Partition, command.Revisions{Before: reply.Before, Seen: reply.Seen, After: reply.After})
 		}
+		n.settle(f.request, replica.Done)
+	case transport.ForwardDeferred:
+		size, _ := strconv.ParseInt(string(reply.Reply), 10, 64) // 0 if it is malformed: the call is repeated all the same
+		f.request.Call.Defer(f.request.Partition, size)
 		n.settle(f.request, replica.Done)
 	case transport.ForwardUnknown:
 		n.forwardLost(f)

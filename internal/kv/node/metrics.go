@@ -99,6 +99,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	gauge(descBuild, 1, c.n.opts.Version)
 	gauge(descMemory, float64(c.n.memory.used.Load()))
 	gauge(descMemLimit, float64(c.n.memory.limit))
+	collectBudget(c.n.budget, ch)
 	usage := c.n.log.Usage()
 	gauge(descLog, float64(usage.Log))
 	gauge(descDiskFree, float64(usage.Free))

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/bucket"
+	"github.com/ringkv/ringkv/internal/kv/budget"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/replica"
@@ -102,6 +103,7 @@ type Node struct {
 	view      atomic.Pointer[view]
 	topology  atomic.Pointer[builtTopology]
 	memory    memory
+	budget    *budget.Budget
 	forwards  forwards
 	away      forwards // calls that wait for elements at other nodes
 	nextAway  int64    // monotonic, when to look after those; keepHouse's

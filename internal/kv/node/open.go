@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/budget"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/replica"
@@ -72,6 +73,7 @@ func Open(o Options) (*Node, error) {
 	n.messages.questions.open = map[uint64]chan<- []byte{}
 	n.messages.arrived.wake = make(chan struct{}, 1)
 	n.memory.look = n.dataBytes
+	n.budget = budget.New(o.MemoryLimit, n.memory.used.Load)
 	if o.Driver != nil {
 		n.clock = o.Driver
 	}

@@ -62,7 +62,8 @@ func (n *Node) reaching(c *command.Call, deadline int64) *command.Call {
 	first.Client = c.Client
 	first.OnComplete = func(first *command.Call) {
 		if !c.Spec.LacksKeys(first.Out.Buf) {
-			c.Complete(first.Out.Buf)
+			c.Out.Take(first.Out.Buf)
+			c.Finish()
 			return
 		}
 		t := &together{node: n, call: c, deadline: deadline, done: func() {}, reached: [][]byte{}}
@@ -76,6 +77,8 @@ func (n *Node) reaching(c *command.Call, deadline int64) *command.Call {
 
 func (t *together) begin() {
 	n := t.node
+	t.allowance().Restart()
+	t.allowance().WillCopy()
 	number := n.forwards.number()
 	if t.now == 0 {
 		t.now, t.random = n.clock.WallMillis(), number
@@ -106,15 +109,33 @@ func (t *together) begin() {
 		return
 	}
 	// What locks must not be sent twice: the second one could come when all is over.
-	t.all(places, t.deadline, n.carry, func(at *command.Place) (*command.Spec, [][]byte) { return t.lockOf(at, true) }, func(replies [][]byte) {
+	t.all(places, t.deadline, t.carry, func(at *command.Place) (*command.Spec, [][]byte) { return t.lockOf(at, true) }, func(replies [][]byte) {
 		t.locked(places, replies)
 	})
+}
+
+// allowance returns what the replies to the steps are charged to. After the answer the call belongs to its client again.
+func (t *together) allowance() *command.Allowance {
+	if t.answered {
+		return nil
+	}
+	return t.call.Allowance()
+}
+
+// carry is a carrier.
+func (t *together) carry(partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func(reply []byte)) {
+	t.node.carryFor(t.allowance(), partition, spec, args, deadline, then)
+}
+
+// insist is a carrier; see Node.insist.
+func (t *together) insist(partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func(reply []byte)) {
+	t.node.insistFor(t.allowance(), partition, spec, args, deadline, then)
 }
 
 // scout runs a script on what its keys hold, to find out which others it needs. That is quicker than to do so
 // when all are locked.
 func (t *together) scout() {
-	t.all(t.plan.Places, t.deadline, t.node.carry, t.plan.Glance, func(replies [][]byte) {
+	t.all(t.plan.Places, t.deadline, t.carry, t.plan.Glance, func(replies [][]byte) {
 		for i, at := range t.plan.Places {
 			if !t.plan.Locked(at, replies[i]) { // it will show again
 				t.begin()
@@ -155,7 +176,7 @@ func (t *together) lockNext(places []*command.Place, replies [][]byte) {
 	}
 	at := places[len(replies)]
 	spec, args := t.lockOf(at, false)
-	t.node.carry(at.Partition, spec, args, t.deadline, func(reply []byte) {
+	t.carry(at.Partition, spec, args, t.deadline, func(reply []byte) {
 		replies = append(replies, reply)
 		if t.plan.Locked(at, reply) {
 			t.lockNext(places, replies)
@@ -233,7 +254,7 @@ func (t *together) act() {
 // actIn has one partition do all there is to do. The others have only been looked at.
 func (t *together) actIn(at *command.Place) {
 	spec, args := t.plan.Finish(at, t.id)
-	t.node.carry(at.Partition, spec, args, t.deadline, func(reply []byte) {
+	t.carry(at.Partition, spec, args, t.deadline, func(reply []byte) {
 		switch {
 		case t.plan.Done(at, reply):
 			t.succeed()
@@ -250,7 +271,7 @@ func (t *together) actIn(at *command.Place) {
 func (t *together) decide() {
 	decider := t.plan.Decider()
 	spec, args := t.plan.Decide(t.id)
-	t.node.carry(decider.Partition, spec, args, t.deadline, func(reply []byte) {
+	t.carry(decider.Partition, spec, args, t.deadline, func(reply []byte) {
 		switch {
 		case t.plan.Done(decider, reply):
 			t.finish()
@@ -292,7 +313,7 @@ func (t *together) finish() {
 	if t.isLate() {
 		deadline = t.clearing()
 	}
-	t.all(others, deadline, t.node.insist, func(at *command.Place) (*command.Spec, [][]byte) { return t.plan.Finish(at, t.id) }, func(replies [][]byte) {
+	t.all(others, deadline, t.insist, func(at *command.Place) (*command.Spec, [][]byte) { return t.plan.Finish(at, t.id) }, func(replies [][]byte) {
 		whole := true
 		for i, at := range others {
 			switch {
@@ -360,7 +381,8 @@ func (t *together) succeed() {
 func (t *together) answer(reply []byte) {
 	if !t.answered {
 		t.answered = true
-		t.call.Complete(reply)
+		t.call.Out.Take(reply)
+		t.call.Finish()
 		t.done()
 	}
 }

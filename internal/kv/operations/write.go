@@ -22,7 +22,7 @@ func read(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Array(len(args) - 1)
 	for _, key := range args[1:] {
 		it := c.Item(key)
-		if len(args) > 2 && len(r.Buf)+len(it.Value) > maxResultBytes {
+		if len(args) > 2 && r.Len()+len(it.Value) > maxResultBytes {
 			r.Reset()
 			r.Error(ErrResultTooLong)
 			return

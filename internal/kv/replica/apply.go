@@ -103,6 +103,7 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 		id, proto, named := names.At(n)
 		reply := &r.discard
 		reply.Proto = proto
+		reply.Unread()
 		if n < len(calls) && calls[n] != nil {
 			reply = &calls[n].Call.Out
 		}
@@ -118,7 +119,11 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 			id, named = ctx.Served[served], true
 		}
 		if named {
-			r.recollection.add(&recalled{id, before, st.Revision(), reply.Buf}, r.clock)
+			remembered := reply.Buf
+			if !reply.IsComplete() {
+				remembered = nil // as any long reply
+			}
+			r.recollection.add(&recalled{id, before, st.Revision(), remembered}, r.clock)
 		}
 		n++
 	}

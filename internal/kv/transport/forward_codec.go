@@ -16,7 +16,7 @@ import (
 //
 //	flags  bit 0 write, bit 1 any replica may answer, bit 2 no write of the partition
 //	       is under way before it, bit 3 the reply is to have revisions, bit 4 there is a term,
-//	       bit 5 there are again and ageMs; the rest 0
+//	       bit 5 there are again and ageMs, bit 6 the reply limit follows them as a uvarint; the rest 0
 //	proto  the RESP version of the reply; from bit 4 on how often the partition had been
 //	       split as far as the sender knows
 //	count  at least 1
@@ -29,7 +29,7 @@ import (
 //	+------+--------+-----------------------+-----------------------+
 //	  u64    u8       uvarint length, bytes   uvarint length, bytes
 //
-//	status  1 executed, 2 not the leader, 3 not executed, 4 unknown; plus 128 if two uvarints
+//	status  1 executed, 2 not the leader, 3 not executed, 4 unknown, 5 deferred; plus 128 if two uvarints
 //	        follow it: the revisions before the command and after it
 //	hint    the ID of the node that leads, or nothing
 const (
@@ -39,7 +39,8 @@ const (
 	flagTell    = 1 << 3
 	flagTerm    = 1 << 4
 	flagAgain   = 1 << 5
-	knownFlags  = 1<<6 - 1
+	flagLimit   = 1 << 6
+	knownFlags  = 1<<7 - 1
 
 	statusTells = 1 << 7
 
@@ -56,7 +57,7 @@ const (
 
 // requestSize returns a bound of the bytes that a request takes as a record.
 func requestSize(r *ForwardRequest) int {
-	n := 70
+	n := 75
 	for _, a := range r.Args {
 		n += 10 + len(a)
 	}
@@ -85,6 +86,9 @@ func appendRequest(dst []byte, r *ForwardRequest) []byte {
 	if r.Again != 0 {
 		flags |= flagAgain
 	}
+	if r.ReplyLimit != 0 {
+		flags |= flagLimit
+	}
 	dst = append(dst, flags, r.Proto|uint8(r.Splits)<<protoBits)
 	dst = binary.AppendUvarint(dst, uint64(r.TimeoutMs))
 	if r.Term != 0 {
@@ -92,6 +96,9 @@ func appendRequest(dst []byte, r *ForwardRequest) []byte {
 	}
 	if r.Again != 0 {
 		dst = binary.AppendUvarint(binary.LittleEndian.AppendUint64(dst, r.Again), r.AgeMs)
+	}
+	if r.ReplyLimit != 0 {
+		dst = binary.AppendUvarint(dst, uint64(r.ReplyLimit))
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(r.Args)))
 	for _, a := range r.Args {
@@ -124,6 +131,9 @@ func decodeRequests(payload []byte, count int) ([]ForwardRequest, error) {
 		}
 		if flags&flagAgain != 0 {
 			r.Again, r.AgeMs = c.u64(), c.uvarint()
+		}
+		if flags&flagLimit != 0 {
+			r.ReplyLimit = c.uvarint32()
 		}
 		n := c.uvarint()
 		if c.bad || flags&^knownFlags != 0 || n == 0 || n > uint64(len(c.b)) || n > uint64(left) {
@@ -180,7 +190,7 @@ func decodeReplies(payload []byte, count int) ([]ForwardReply, error) {
 			r.Before, r.Seen, r.After = c.uvarint(), c.uvarint(), c.uvarint()
 		}
 		hint := c.bytes()
-		if c.bad || r.Status < ForwardOK || r.Status > ForwardUnknown || len(hint) > maxHintBytes {
+		if c.bad || r.Status < ForwardOK || r.Status > ForwardDeferred || len(hint) > maxHintBytes {
 			return nil, malformed("reply %d of %d", i, count)
 		}
 		r.Hint = cluster.NodeID(hint)

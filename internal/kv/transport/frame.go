@@ -166,7 +166,11 @@ func (fr *frameReader) payload(n int) ([]byte, error) {
 		if done = len(b); done == n {
 			return b, nil
 		}
-		grown := make([]byte, min(n, 2*done))
+		size := 2 * done
+		if done >= n/8 {
+			size = n // doubling up to the end would hold a long frame twice
+		}
+		grown := make([]byte, min(n, size))
 		copy(grown, b)
 		b = grown
 	}

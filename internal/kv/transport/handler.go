@@ -85,6 +85,9 @@ type ForwardRequest struct {
 	Proto     uint8  // RESP version of the reply
 	Splits    int    // how often the partition was split, as far as the sender knows; up to 14
 	TimeoutMs uint32 // milliseconds that the sender is going to wait
+	// ReplyLimit, if not 0, is the longest reply that the sender has memory for, and allows ForwardDeferred. Only to builds
+	// that know format 5 of batches.
+	ReplyLimit uint32
 	// Term is that of the leader for which a write is meant, which remembers what it answers; 0: any, as from
 	// builds that do not know format 4 of batches. Again, if not 0, is the ID with which it was sent first, at most
 	// AgeMs milliseconds ago.
@@ -101,6 +104,7 @@ const (
 	ForwardNotLeader   ForwardStatus = 2 // certainly not executed; Hint may name the leader
 	ForwardNotExecuted ForwardStatus = 3 // certainly not executed
 	ForwardUnknown     ForwardStatus = 4 // executed, or not, or still to be
+	ForwardDeferred    ForwardStatus = 5 // memory was short: Reply is the decimal size of the real reply
 )
 
 // ForwardReply answers a ForwardRequest.
@@ -112,6 +116,9 @@ type ForwardReply struct {
 	// Before, Seen and After are the revisions of the partition's state before the command, when it first
 	// read something, and after it, if the request asked for them; else 0.
 	Before, Seen, After uint64
+	// Gone, if set, is to be called when the copy of Reply has left the sender's queue. A transport that queues the reply
+	// takes that over and sets it to nil.
+	Gone func()
 }
 
 // SnapshotHeader says what a snapshot stream carries.

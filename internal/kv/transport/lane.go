@@ -26,7 +26,8 @@ type frame struct {
 	typ     frameType
 	buf     []byte
 	records int
-	items   int // what the receiver bounds apart from bytes: entries, arguments
+	items   int      // what the receiver bounds apart from bytes: entries, arguments
+	gone    []func() // see ForwardReply.Gone
 }
 
 // Frames are closed at these numbers, far below what a receiver takes.
@@ -51,6 +52,10 @@ func newFrame(typ frameType) *frame {
 
 // free gives a frame back that has been written.
 func (f *frame) free() {
+	for _, gone := range f.gone {
+		gone()
+	}
+	f.gone = nil
 	if cap(f.buf) <= 2*targetFrameBytes {
 		framePool.Put(f)
 	}

@@ -328,6 +328,9 @@ func (p *peer) sendReply(reply *ForwardReply) {
 	f := l.room(size)
 	before := len(f.buf)
 	f.buf = appendReply(f.buf, reply)
+	if reply.Gone != nil {
+		f.gone, reply.Gone = append(f.gone, reply.Gone), nil
+	}
 	l.add(f, before, 0)
 	p.mu.Unlock()
 	p.wakeWriter()

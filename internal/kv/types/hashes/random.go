@@ -59,6 +59,7 @@ func (d drawing) fields(count int64) {
 	switch {
 	case n == 0 || count == 0:
 		d.r.Array(0)
+	case count < 0 && !d.r.MayFit(-count, d.shortest(-count), fewer):
 	case count < 0:
 		d.begin(-count)
 		for more := true; more && count < 0; count++ {
@@ -72,6 +73,20 @@ func (d drawing) fields(count int64) {
 		d.begin(min(count, n))
 		d.many(int(min(count, n)), int(n))
 	}
+}
+
+// shortest returns a lower bound of the bytes that one of count drawn fields takes.
+func (d drawing) shortest(count int64) int {
+	return command.Shortest(count, d.h.Places(), func(place int) int {
+		switch f, lives := d.h.At(place); {
+		case !lives:
+			return command.MaxReplyBytes
+		case d.withValues:
+			return len(f.Name) + len(f.Value) + len("$0\r\n\r\n")
+		default:
+			return len(f.Name)
+		}
+	})
 }
 
 // few draws until it has so many different fields.

@@ -70,7 +70,7 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	found, looked, others := 0, 0, 0
-	keys := command.Reply{Buf: c.Scratch()}
+	keys := r.Nested(c.Scratch())
 	count, next := int(min(o.count, math.MaxInt32)), place
 	for again := true; again; again = next != 0 && others > 0 && looked-others < count && looked < scanAtOnce {
 		next = c.Store.Scan(next, count, func(stored []byte, it store.Item) bool {
@@ -93,7 +93,7 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 	var digits [20]byte
 	r.Bulk(strconv.AppendUint(digits[:0], c.CursorAfter(next), 10))
 	r.Array(found)
-	r.Buf = append(r.Buf, keys.Buf...)
+	r.Join(&keys)
 }
 
 // KEYS pattern
@@ -103,7 +103,7 @@ func keys(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	all := string(args[1]) == "*"
 	found := 0
-	keys := command.Reply{Buf: c.Scratch()}
+	keys := r.Nested(c.Scratch())
 	collect := func(stored []byte, it store.Item) bool {
 		database, key := ring.Named(stored)
 		if database == c.Database && !it.Expired(c.Now) && (all || command.GlobMatch(args[1], key)) {
@@ -117,5 +117,5 @@ func keys(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	c.Keep(keys.Buf)
 	r.Array(found)
-	r.Buf = append(r.Buf, keys.Buf...)
+	r.Join(&keys)
 }

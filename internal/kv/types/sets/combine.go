@@ -105,7 +105,7 @@ func reply(c *command.Context, keys [][]byte, combine combination, members func(
 		return
 	}
 	n, fits := 0, true
-	found := command.Reply{Buf: c.Scratch()}
+	found := r.Nested(c.Scratch())
 	combine(sets, func(member []byte) bool {
 		n++
 		found.Bulk(member)
@@ -115,7 +115,7 @@ func reply(c *command.Context, keys [][]byte, combine combination, members func(
 	if fits {
 		r.Set(n)
 	}
-	r.Buf = append(r.Buf, found.Buf...)
+	r.Join(&found)
 	c.Keep(found.Buf)
 }
 

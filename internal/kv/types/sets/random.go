@@ -41,6 +41,7 @@ func randomMembers(c *command.Context, key []byte, count int64, r *command.Reply
 	switch {
 	case n == 0 || count == 0:
 		r.Array(0)
+	case count < 0 && !r.MayFit(-count, command.Shortest(-count, n, func(i int) int { return len(set.At(i)) }), fewer):
 	case count < 0:
 		r.Array(int(-count))
 		for ; count < 0 && r.Fits(from, fewer); count++ {

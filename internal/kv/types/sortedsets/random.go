@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
 // ZRANDMEMBER key [count [WITHSCORES]]
@@ -42,6 +43,18 @@ func randomArgs(args [][]byte, r *command.Reply) (count int64, withScores, ok bo
 	return count, withScores, true
 }
 
+// shortestMember returns a lower bound of the bytes that one of count drawn members takes.
+func shortestMember(set *keyspace.SortedSet, count int64, withScores bool) int {
+	shortest := command.Shortest(count, set.Len(), func(i int) int {
+		member, _ := set.At(i)
+		return len(member)
+	})
+	if withScores {
+		shortest += len("$1\r\n0\r\n")
+	}
+	return shortest
+}
+
 // randomMembers gives so many members, or for a negative count as many, of which some may come
 // several times.
 func randomMembers(c *command.Context, key []byte, count int64, withScores bool, r *command.Reply) {
@@ -53,6 +66,7 @@ func randomMembers(c *command.Context, key []byte, count int64, withScores bool,
 	switch {
 	case n == 0 || count == 0:
 		l.begin(0)
+	case count < 0 && !r.MayFit(-count, shortestMember(&set, -count, withScores), fewer):
 	case count < 0:
 		l.begin(int(-count))
 		for ; count < 0 && l.add(set.At(rand.IntN(n))); count++ {

@@ -142,7 +142,7 @@ func (a *answer) end(r *command.Reply) {
 	default:
 		r.Array(a.found)
 	}
-	r.Buf = append(r.Buf, a.Buf...)
+	r.Raw(a.Buf)
 }
 
 // addAfter adds n entries after an ID, which are there, or fewer if these are long. It calls each for them.

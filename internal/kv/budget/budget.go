@@ -1,0 +1,153 @@
+// Package budget bounds the memory that a node spends on its clients: replies, request bodies, pub/sub backlog, scripts
+// and the tracking table. Together with the data it fits into the pod.
+//
+// Each user of memory has a Hold. It reserves bytes before it allocates them, and releases them when it has dropped
+// them. Small allocations are not reserved, so ordinary commands never touch the budget.
+package budget
+
+import (
+	"math"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Kind is what memory is used for.
+type Kind uint8
+
+// The kinds.
+const (
+	Replies   Kind   = iota // to this node's clients, and the memory of the scripts that produce them
+	Forwarded               // replies to other nodes
+	Requests                // request bodies and commands queued by MULTI
+	Backlog                 // pub/sub, MONITOR and invalidation messages that clients have not read
+	Tracking                // the table of client-side caching
+	Kinds     = iota        // their number
+)
+
+// String returns the name used in metrics and INFO.
+func (k Kind) String() string {
+	return [Kinds]string{"replies", "forwarded", "requests", "backlog", "tracking"}[k]
+}
+
+const (
+	// Unlimited is the capacity of a node without a memory limit.
+	Unlimited = math.MaxInt64 / 16
+	// MaxWait is how long a reservation waits for memory before it is refused.
+	MaxWait = 30 * time.Second
+
+	minCapacity = 16 << 20
+	// large is the size from which a reservation queues behind earlier ones, and released memory counts as garbage.
+	large = 2 << 20
+)
+
+// Budget is the memory budget of one node. It is safe for concurrent use.
+type Budget struct {
+	limit int64
+	data  func() uint64
+
+	used    atomic.Int64
+	byKind  [Kinds]atomic.Int64
+	refused atomic.Uint64
+
+	// garbage is what was released in large pieces since the last forced collection. It is still resident, so it
+	// delays large reservations.
+	garbage    atomic.Int64
+	collecting atomic.Bool
+	collect    func()
+
+	waiting atomic.Int32 // len(queue)
+	maxWait time.Duration
+	mu      sync.Mutex
+	queue   []*waiter // oldest first; guarded by mu
+}
+
+// New returns the budget of a node whose data may take memoryLimit bytes (0: no limit) and currently takes data().
+func New(memoryLimit uint64, data func() uint64) *Budget {
+	return &Budget{limit: int64(min(memoryLimit, Unlimited)), data: data, collect: runtime.GC, maxWait: MaxWait}
+}
+
+// Capacity returns how many bytes may be reserved in total. The memory limit is three quarters of the pod; half of the
+// last quarter always belongs to the budget, which also borrows three quarters of what the data does not use.
+func (b *Budget) Capacity() int64 {
+	if b.limit == 0 {
+		return Unlimited
+	}
+	return max(minCapacity, b.limit/6) + max(0, b.limit-int64(b.data()))/4*3
+}
+
+// Limit is Capacity for display: 0 means no limit.
+func (b *Budget) Limit() int64 {
+	if b.limit == 0 {
+		return 0
+	}
+	return b.Capacity()
+}
+
+// Used returns the bytes that are reserved.
+func (b *Budget) Used() int64 { return b.used.Load() }
+
+// UsedFor returns the bytes that are reserved for one kind.
+func (b *Budget) UsedFor(k Kind) int64 { return b.byKind[k].Load() }
+
+// Available returns the bytes that are not reserved; it is negative while the budget is overdrawn.
+func (b *Budget) Available() int64 { return b.Capacity() - b.Used() }
+
+// Waiting returns the number of reservations that wait for memory.
+func (b *Budget) Waiting() int { return int(b.waiting.Load()) }
+
+// Refusals returns how many requests were refused, and clients disconnected, for lack of memory.
+func (b *Budget) Refusals() uint64 { return b.refused.Load() }
+
+// CountRefusal adds one to Refusals.
+func (b *Budget) CountRefusal() { b.refused.Add(1) }
+
+// Add accounts for n bytes whether or not they fit, or releases them if n is negative. It is for memory that has no
+// single owner; everything else uses a Hold.
+func (b *Budget) Add(k Kind, n int64) {
+	b.byKind[k].Add(n)
+	if n <= -large && b.limit > 0 {
+		b.garbage.Add(-n)
+	}
+	b.used.Add(n)
+	if n < 0 && b.waiting.Load() > 0 {
+		b.serve()
+	}
+}
+
+// reserve takes n bytes if the total stays within most.
+func (b *Budget) reserve(k Kind, n, most int64) bool {
+	for {
+		used := b.used.Load()
+		if used+n > most {
+			return false
+		}
+		if b.used.CompareAndSwap(used, used+n) {
+			b.byKind[k].Add(n)
+			return true
+		}
+	}
+}
+
+// reserveClean is reserve within the capacity. If only garbage is in the way of a large reservation, it starts a
+// collection, after which the waiters are served.
+func (b *Budget) reserveClean(k Kind, n int64) bool {
+	capacity := b.Capacity()
+	if n < large {
+		return b.reserve(k, n, capacity)
+	}
+	garbage := b.garbage.Load()
+	if b.reserve(k, n, capacity-garbage) {
+		return true
+	}
+	if garbage > 0 && b.Used()+n <= capacity && b.collecting.CompareAndSwap(false, true) {
+		go func() {
+			b.collect()
+			b.garbage.Add(-garbage)
+			b.collecting.Store(false)
+			b.serve()
+		}()
+	}
+	return false
+}

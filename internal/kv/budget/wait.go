@@ -1,0 +1,127 @@
+package budget
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// ErrClosed ends the wait of a hold that was closed.
+var ErrClosed = errors.New("the client has disconnected")
+
+// Refusal says why memory was not granted. Its text is meant for clients.
+type Refusal struct {
+	Need, Capacity int64
+}
+
+// Temporary tells whether the same request can succeed when other clients have released their memory.
+func (r *Refusal) Temporary() bool { return r.Need <= r.Capacity }
+
+// Error implements error.
+func (r *Refusal) Error() string {
+	need, capacity := (r.Need+1<<20-1)>>20, r.Capacity>>20
+	if r.Temporary() {
+		return fmt.Sprintf("the request needs %d MiB of memory, and other clients are using this node's budget of %d MiB: "+
+			"try again later, or send and read less at once", need, capacity)
+	}
+	return fmt.Sprintf("the request needs %d MiB of memory, and this node's budget for requests and replies is %d MiB: "+
+		"send and read less at once, or give the node more memory", need, capacity)
+}
+
+// Refuse counts a refusal of a request that needs so many bytes, and returns it.
+func (b *Budget) Refuse(need int64) *Refusal {
+	b.CountRefusal()
+	return &Refusal{Need: need, Capacity: b.Capacity()}
+}
+
+// waiter is a reservation that waits for memory.
+type waiter struct {
+	hold    *Hold
+	n       int64
+	done    func(error)
+	timer   *time.Timer
+	expired bool // guarded by Budget.mu
+	err     error
+}
+
+// Wait reserves n more bytes as soon as they are available, and then calls done with nil. It calls done with a *Refusal
+// if they can never fit or are not available within MaxWait. done runs once, on any goroutine, possibly before Wait
+// returns, and must not block.
+func (h *Hold) Wait(n int64, done func(error)) {
+	b := h.budget
+	if h.Try(n) {
+		done(nil)
+		return
+	}
+	w := &waiter{hold: h, n: n, done: done}
+	b.mu.Lock()
+	w.timer = time.AfterFunc(b.maxWait, func() {
+		b.mu.Lock()
+		w.expired = true
+		b.mu.Unlock()
+		b.serve()
+	})
+	b.queue = append(b.queue, w)
+	b.waiting.Add(1)
+	b.mu.Unlock()
+	b.serve()
+}
+
+// Review serves the waiters again. The capacity follows the size of the data, so it is called periodically.
+func (b *Budget) Review() {
+	if b.Waiting() > 0 {
+		b.serve()
+	}
+}
+
+// serve ends every wait that can be granted or must be refused.
+func (b *Budget) serve() {
+	b.mu.Lock()
+	ended := b.decide()
+	b.waiting.Store(int32(len(b.queue)))
+	b.mu.Unlock()
+	for _, w := range ended {
+		w.timer.Stop()
+		if w.err == nil {
+			w.hold.keep(w.n)
+		}
+		w.done(w.err)
+	}
+}
+
+// decide removes the waiters whose wait is over from the queue. The caller holds mu.
+//
+// Waiters are served oldest first. Small ones may overtake, and so may those that already hold memory, which they release
+// only when they finish. If all of those are blocked by what they hold between them, the youngest is refused.
+func (b *Budget) decide() (ended []*waiter) {
+	capacity, blocked := b.Capacity(), false
+	var pinned, smallest int64 = 0, Unlimited
+	youngest := -1
+	left := b.queue[:0]
+	for _, w := range b.queue {
+		held := w.hold.held.Load()
+		switch {
+		case held == closed:
+			w.err = ErrClosed
+		case (!blocked || held > 0 || w.n < large) && b.reserveClean(w.hold.kind, w.n):
+		case w.expired, held+w.n > capacity:
+			w.err = b.Refuse(held + w.n)
+		default:
+			if blocked = true; held > 0 {
+				pinned, smallest, youngest = pinned+held, min(smallest, w.n), len(left)
+			}
+			left = append(left, w)
+			continue
+		}
+		ended = append(ended, w)
+	}
+	clear(b.queue[len(left):])
+	b.queue = left
+	if youngest >= 0 && pinned+smallest > capacity {
+		w := left[youngest]
+		w.err = b.Refuse(w.hold.Held() + w.n)
+		b.queue, ended = slices.Delete(left, youngest, youngest+1), append(ended, w)
+	}
+	return ended
+}

@@ -1,0 +1,263 @@
+package command
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"github.com/ringkv/ringkv/internal/kv/budget"
+)
+
+// Replies are charged to the node's memory budget while they are built.
+//
+// A read that outgrows what it may have is not built further, only measured. If the budget has room for the measured
+// size, the read runs once more into a buffer of exactly that size. Otherwise it is deferred: its reply is an error, and
+// its Allowance tells the caller how much to reserve before it repeats the call.
+//
+// A write cannot be repeated, so its reply is charged even if that overdraws the budget. A read inside a write, as in a
+// transaction, gets an error in place of a reply that does not fit. None of this changes what a write does.
+
+const (
+	// freeReply is the size up to which a reply is not charged.
+	freeReply = 1 << 10
+	// smallReply is the size up to which a reply does not queue behind others. A read inside a write is never dropped below
+	// it, so that all replicas store the same Decision.
+	smallReply = keptReply
+)
+
+// Account pays for the replies to one client. Its owner changes it only while none of its calls is in flight.
+type Account struct {
+	budget.Hold
+	// Window is the most that repeatable calls may hold between them; more are deferred.
+	Window int64
+	// Forwarded is the longest reply to one repeatable call that another node may send; 0: whatever is available.
+	Forwarded int64
+
+	prepaid bool
+	credit  atomic.Int64 // held, but not yet used by a reply
+}
+
+// Prepay lets the next calls use everything that the account holds.
+func (a *Account) Prepay() {
+	a.prepaid = true
+	a.credit.Store(a.Held())
+}
+
+// Settle releases everything. The replies must have been dropped.
+func (a *Account) Settle() {
+	if a.prepaid {
+		a.prepaid = false
+		a.credit.Store(0)
+	}
+	a.ReleaseAll()
+}
+
+// useCredit takes up to n bytes of the credit and returns how many it got.
+func (a *Account) useCredit(n int64) int64 {
+	for {
+		credit := a.credit.Load()
+		if used := min(credit, n); used == 0 || a.credit.CompareAndSwap(credit, credit-used) {
+			return used
+		}
+	}
+}
+
+// Allowance is the memory of one call, shared by its parts.
+type Allowance struct {
+	account    *Account
+	repeatable bool
+	copies     int8 // how often each byte of the reply is in memory at once
+	touched    atomic.Bool
+	taken      atomic.Int64
+
+	mu       sync.Mutex
+	sizes    []partSize // guarded by mu
+	working  int64      // memory besides the reply, as of a script; guarded by mu
+	deferred bool       // guarded by mu
+}
+
+// partSize is the size of the reply of one partition.
+type partSize struct {
+	partition uint32
+	bytes     int64
+}
+
+// Charge has the call's reply charged to an account. A repeatable call may be deferred; see Deferred.
+func (c *Call) Charge(account *Account, repeatable bool) {
+	a := &c.allowance
+	a.account, a.repeatable, a.copies = account, repeatable, 1
+	if a.touched.Load() {
+		a.touched.Store(false)
+		a.taken.Store(0)
+		a.sizes, a.working, a.deferred = nil, 0, false
+	}
+	c.Out.allowance, c.Out.charged = a, 0
+}
+
+// Allowance returns what the call's reply is charged to, or nil.
+func (c *Call) Allowance() *Allowance { return c.Out.allowance }
+
+// ChargeTo has the call's reply charged to the allowance of the call that it is a part of, which may be nil.
+func (c *Call) ChargeTo(a *Allowance) { c.Out.allowance = a }
+
+// WillCopy notes that the reply is going to be copied once, into that of a whole call or into a frame. It is called before
+// the call or its parts are executed. a may be nil.
+func (a *Allowance) WillCopy() {
+	if a != nil {
+		a.copies = 2
+	}
+}
+
+// Restart releases what earlier attempts at the call have taken. a may be nil.
+func (a *Allowance) Restart() {
+	if a == nil || !a.touched.Load() {
+		return
+	}
+	a.release(a.taken.Load())
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.sizes, a.working, a.deferred = nil, 0, false
+}
+
+// Deferred tells whether the reply of a complete call is an error only because memory was short. If so, it returns the size
+// of the real reply, and the bytes to reserve before the call is repeated.
+func (c *Call) Deferred() (size, need int64, deferred bool) {
+	a := c.Out.allowance
+	if a == nil || !a.touched.Load() || !a.repeatable {
+		return 0, 0, false
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, s := range a.sizes {
+		size += s.bytes
+	}
+	return size, max(size*int64(a.copies), a.working), a.deferred
+}
+
+// note records the size of a partition's reply, and whether it was left out.
+func (a *Allowance) note(partition uint32, size int64, deferred bool) {
+	a.touched.Store(true)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.deferred = a.deferred || deferred
+	for i := range a.sizes {
+		if a.sizes[i].partition == partition {
+			a.sizes[i].bytes = size
+			return
+		}
+	}
+	a.sizes = append(a.sizes, partSize{partition, size})
+}
+
+// take reserves n bytes and tells whether it could. With force it always can.
+func (a *Allowance) take(n int64, force bool) bool {
+	account := a.account
+	credit := account.useCredit(n)
+	switch rest, held := n-credit, account.Held(); {
+	case rest == 0:
+	case force:
+		account.Force(rest)
+	case !a.repeatable || held+rest <= smallReply:
+		if !account.Insist(rest) {
+			account.credit.Add(credit)
+			return false
+		}
+	case held+rest > account.Window || !account.Try(rest):
+		account.credit.Add(credit)
+		return false
+	}
+	a.touched.Store(true)
+	a.taken.Add(n)
+	return true
+}
+
+// release undoes take.
+func (a *Allowance) release(n int64) {
+	a.taken.Add(-n)
+	if a.account.prepaid {
+		a.account.credit.Add(n)
+	} else {
+		a.account.Release(n)
+	}
+}
+
+// refusal is the error reply in place of one that needs so many bytes.
+func (a *Allowance) refusal(need int64) string {
+	b := a.account.Budget()
+	if !a.repeatable {
+		b.CountRefusal() // the caller of a repeatable call counts it, if it gives up
+	}
+	return "OOM " + (&budget.Refusal{Need: need, Capacity: b.Capacity()}).Error()
+}
+
+// ForwardLimit returns the longest reply that another node should send for the call, or 0 if the call cannot be deferred.
+func (c *Call) ForwardLimit() int64 {
+	a := c.Out.allowance
+	switch {
+	case a == nil || !a.repeatable:
+		return 0
+	case a.account.Forwarded > 0:
+		return a.account.Forwarded
+	}
+	return max(smallReply, min(a.account.credit.Load()+max(0, a.account.Budget().Available()), 2*MaxReplyBytes))
+}
+
+// Defer makes the reply of a call whose partition has measured a reply of that size, and not sent it.
+func (c *Call) Defer(partition uint32, size int64) {
+	c.Out.Reset()
+	a := c.Out.allowance
+	if a == nil {
+		c.Out.Error(ErrReplyTooLong)
+		return
+	}
+	a.note(partition, size, true)
+	c.Out.Error(a.refusal(size * int64(a.copies)))
+}
+
+// Receive makes what another node has answered the call's reply. It may keep the slice.
+func (c *Call) Receive(partition uint32, reply []byte) {
+	a, size := c.Out.allowance, int64(len(reply))
+	switch {
+	case a == nil || len(reply) <= max(freeReply, cap(c.Out.Buf)):
+	case a.take(size*int64(a.copies), !a.repeatable && size <= smallReply):
+		a.note(partition, size, false)
+	case a.repeatable:
+		c.Defer(partition, size)
+		return
+	default:
+		reply = c.withoutLongReads(reply, a)
+		a.take(int64(len(reply))*int64(a.copies), true)
+	}
+	c.Out.Take(reply)
+}
+
+// withoutLongReads returns the reply to a call that cannot be repeated, with errors in place of the long replies to reads.
+func (c *Call) withoutLongReads(reply []byte, a *Allowance) []byte {
+	var out Reply
+	if c.Spec.Program == nil {
+		if !c.Spec.isDispensable() {
+			return reply
+		}
+		out.Error(a.refusal(int64(len(reply))))
+		return out.Buf
+	}
+	elements, ok := Elements(reply)
+	if !ok {
+		return reply
+	}
+	refusal, i := a.refusal(int64(len(reply))), 0
+	out.Array(len(elements))
+	c.Spec.eachIn(c.Args, func(spec *Spec, _ [][]byte) {
+		switch {
+		case i >= len(elements):
+		case spec.isDispensable() && len(elements[i]) > freeReply:
+			out.Error(refusal)
+		default:
+			out.Raw(elements[i])
+		}
+		i++
+	})
+	if i != len(elements) {
+		return reply
+	}
+	return out.Buf
+}

@@ -1,0 +1,72 @@
+package node
+
+import (
+	"strconv"
+
+	"github.com/ringkv/ringkv/internal/kv/budget"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/transport"
+)
+
+// A forwarded read carries the longest reply that its sender has memory for. If the reply is longer, or the leader has no
+// memory for it, the leader answers with its size alone, and the sender asks again when it has reserved that much.
+
+// replyLimitFormat is the batch format since which nodes know ForwardRequest.ReplyLimit and ForwardDeferred.
+const replyLimitFormat = 5
+
+const (
+	// queuedReplyBytes is how much memory the replies to other nodes may hold before long ones are deferred. It keeps the
+	// transport's queue from filling up, which would drop the replies to writes.
+	queuedReplyBytes = 32 << 20
+	// shortReplyBytes is the size up to which a reply is not counted while it is in that queue.
+	shortReplyBytes = 16 << 10
+)
+
+// chargeForwarded has the reply to a forwarded call charged to the budget. Reads that nodes make for their own purposes
+// have no limit and are not charged: they bound their replies themselves.
+func chargeForwarded(b *budget.Budget, a *remoteCall, replyLimit uint32) {
+	if replyLimit == 0 && !a.call.Spec.IsWrite() {
+		return
+	}
+	a.account.Init(b, budget.Forwarded)
+	if replyLimit > 0 && b.UsedFor(budget.Forwarded) < queuedReplyBytes {
+		a.account.Window = 2 * int64(replyLimit)
+	}
+	a.origin.account = &a.account
+	a.call.Charge(&a.account, replyLimit > 0)
+	a.call.Allowance().WillCopy()
+}
+
+// deferForwarded makes the reply say so if the call was deferred.
+func deferForwarded(b *budget.Budget, c *command.Call, reply *transport.ForwardReply) {
+	size, need, deferred := c.Deferred()
+	switch {
+	case !deferred:
+	case size > command.MaxReplyBytes, need <= b.Capacity():
+		reply.Status, reply.Reply = transport.ForwardDeferred, strconv.AppendInt(nil, size, 10)
+	default:
+		b.CountRefusal() // it can never fit, which the call's reply says
+	}
+}
+
+// sendCharged sends a reply, and keeps a long one charged to the budget until it has left the transport's queue.
+func (n *Node) sendCharged(o remoteOrigin, reply *transport.ForwardReply) {
+	if size := int64(len(reply.Reply)); size > shortReplyBytes {
+		var paid int64
+		if o.account != nil {
+			paid = o.account.Detach(size)
+		}
+		n.budget.Add(budget.Forwarded, size-paid)
+		reply.Gone = func() { n.budget.Add(budget.Forwarded, -size) }
+	}
+	n.transport.SendForwardReply(o.from, reply)
+	if reply.Gone != nil {
+		reply.Gone()
+	}
+	if o.account != nil {
+		o.account.Close()
+	}
+}
+
+// Budget returns the memory budget for the node's clients.
+func (n *Node) Budget() *budget.Budget { return n.budget }
