@@ -1,8 +1,11 @@
 package access
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
-// redisCommands are the commands of Redis 7.2 that ringkv does not have, with their subcommands, and
+// redisCommands are the commands of Redis 8.8 and Valkey 9.1 that ringkv lacks, with their subcommands, and
 // the subcommands that its own ones lack. Rules may name them, so that those written for Redis go in
 // as they are; here they change nothing until there is such a command.
 var redisCommands = func() map[string][]string {
@@ -18,7 +21,15 @@ var redisCommands = func() map[string][]string {
 }()
 
 // redisCategories are the categories that only such commands are in.
-var redisCategories = []string{"@geo", "@hyperloglog", "@stream"}
+var redisCategories = []string{
+	"@geo", "@hyperloglog", "@stream", "@array", "@json", "@search", "@timeseries", "@bloom", "@cuckoo", "@cms", "@topk", "@tdigest",
+}
+
+// isModuleCommand reports whether a name belongs to one of the modules that come with Redis 8, such as json.get.
+func isModuleCommand(name string) bool {
+	module, rest, _ := strings.Cut(name, ".")
+	return rest != "" && isWord(rest) && slices.Contains([]string{"json", "ft", "ts", "bf", "cf", "cms", "topk", "tdigest"}, module)
+}
 
 const redisNames = `
 eval eval_ro evalsha evalsha_ro fcall fcall_ro function|delete,dump,kill,load,restore,stats geoadd geodist
@@ -27,4 +38,9 @@ latency|graph lolwut memory|doctor,malloc-stats,purge,stats migrate module|loade
 pfmerge pfselftest restore-asking script|debug,kill,load xack
 xadd xautoclaim xclaim xdel xgroup|create,createconsumer,delconsumer,destroy,help,setid
 xinfo|consumers,groups,help,stream xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim
+arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan
+arseek arset client|capa,import-source clusterscan commandlog|get,help,len,reset delex hotkeys|get,help,reset,start,stop
+cluster|cancelslotmigrations,flushslot,getslotmigrations,migrateslots,migration,slot-stats,syncslots increx trimslots
+vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim
+xackdel xcfgset xdelex xidmprecord xnack
 `

@@ -34,6 +34,7 @@ const (
 	problemAllKeys   = "~* is in force, so another pattern would change nothing: say resetkeys first"
 	problemAllOthers = "&* is in force, so another pattern would change nothing: say resetchannels first"
 	problemFirstArg  = "a subcommand is the most that a rule can name"
+	problemDatabases = "rights apply to all databases: remove db= and resetdbs, or restrict the user with key patterns"
 	problemText      = "it must be UTF-8; a ? in a pattern stands for any byte"
 )
 
@@ -194,9 +195,15 @@ func (s *selector) apply(rule string, fromDocument bool) string {
 		s.allCommands, s.commands = true, nil
 	case "-@all", "nocommands":
 		s.allCommands, s.commands = false, nil
+	case "alldbs": // Valkey's default, and always true here
+	case "resetdbs":
+		return problemDatabases
 	case "":
 		return problemSyntax
 	default:
+		if strings.HasPrefix(strings.ToLower(rule), "db=") {
+			return problemDatabases
+		}
 		switch rule[0] {
 		case '~', '%':
 			return s.applyKeys(rule)
@@ -279,7 +286,7 @@ func commandProblem(sign byte, name string) string {
 	}
 	_, ofRedis := redisCommands[container]
 	switch {
-	case spec == nil && !ofRedis:
+	case spec == nil && !ofRedis && !isModuleCommand(container):
 		return problemUnknown
 	case !isSub:
 		return ""
