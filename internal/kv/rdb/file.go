@@ -24,6 +24,7 @@ import (
 //
 // Other entries are notes for who loads the file, or of what the store does not have: see foreign.go.
 const (
+	opRAMLRU    = 107 // written by Redis Enterprise
 	opKeyMeta   = 243
 	opSlotInfo  = 244
 	opFunction  = 245
@@ -58,6 +59,8 @@ type Entry struct {
 	// Foreign says what holds that is no kind of the store, in one word such as "stream", and which one
 	// if there are several. Then there is no value.
 	Foreign, Which string
+	// Code is the source of a function library. Such an entry has the library's name as Key, and Foreign is Function.
+	Code []byte
 }
 
 const (
@@ -190,7 +193,7 @@ func (f *File) Next() (*Entry, error) {
 			f.skipLengths(2)
 		case opSlotInfo:
 			f.skipLengths(3)
-		case opIdle:
+		case opIdle, opRAMLRU:
 			f.skipLengths(1)
 		case opFrequency:
 			f.take(1)
@@ -205,9 +208,8 @@ func (f *File) Next() (*Entry, error) {
 			f.skipLengths(3)
 			f.skipModuleValue()
 		case opFunction:
-			f.entry.Foreign, f.entry.Key = "function", libraryName(f.string(nil))
-			if !f.bad {
-				return &f.entry, nil
+			if code := f.string(nil); !f.bad {
+				return LibraryEntry(bytes.Clone(code)), nil
 			}
 		default:
 			return f.readKey(op)
@@ -242,6 +244,7 @@ func (f *File) note() {
 
 func (f *File) readKey(id byte) (*Entry, error) {
 	e := &f.entry
+	id, preRelease := releasedType(id, f.valkey)
 	e.Type = id
 	f.key = append(f.key[:0], f.string(make([]byte, 0, longestNumber))...)
 	e.Key = f.key
@@ -253,7 +256,9 @@ func (f *File) readKey(id byte) (*Entry, error) {
 		return f.readStream(id)
 	}
 	f.head = f.head[:0]
-	if id == typeHashTimes || id == typeHashTimesPack {
+	if preRelease {
+		f.head = append(f.head, absoluteTimes...)
+	} else if id == typeHashTimes || id == typeHashTimesPack {
 		f.head = append(f.head, f.take(8)...)
 	}
 	if f.form.many {
@@ -348,15 +353,42 @@ func (e *Entry) TakePayload(payload []byte) {
 		return
 	}
 	body := payload[:len(payload)-footer]
-	e.Type, e.Value = body[0], body[1:]
-	f, known := formOf(e.Type, binary.LittleEndian.Uint16(payload[len(body):]) >= firstOfValkey)
+	valkey := binary.LittleEndian.Uint16(payload[len(body):]) >= firstOfValkey
+	id, preRelease := releasedType(body[0], valkey)
+	if e.Type, e.Value = id, body[1:]; preRelease {
+		e.Value = append([]byte(absoluteTimes), e.Value...)
+	}
+	f, known := formOf(id, valkey)
 	if e.Kind = f.kind; !known {
-		e.Foreign, e.Value = foreignName(e.Type), nil
+		e.Foreign, e.Value = foreignName(id, valkey), nil
 		return
 	}
-	ReadValue(e.Type, e.Value, func(x Element) {
-		e.Longest = max(e.Longest, uint64(len(x.Name)), uint64(len(x.Value)))
-	})
+	// Strings are measured without decompressing them, which fails for those that are too long.
+	rest := File{reader: reader{rest: e.Value}, form: f, entry: Entry{Type: id}}
+	if id == typeHashTimes || id == typeHashTimesPack {
+		rest.take(8)
+	}
+	switch {
+	case e.Kind == store.Stream:
+		e.Longest = rest.skipStreamPacks()
+	case f.many:
+		for n := rest.number(); n > 0 && !rest.bad; n-- {
+			rest.skipElement()
+		}
+		e.Longest = rest.entry.Longest
+	default:
+		e.Longest = rest.skipString()
+	}
+}
+
+// IsEmpty reports whether the entry is a collection without elements. Old servers wrote such keys, and newer ones skip them.
+func (e *Entry) IsEmpty() bool {
+	const longestEmpty = 64
+	if e.Foreign != "" || e.Kind == store.String || e.Kind == store.Stream || len(e.Value) > longestEmpty {
+		return false
+	}
+	sound, found := readElements(forms[e.Type], e.Type, e.Value, func(Element) {})
+	return sound && !found
 }
 
 // AppendPayload adds the payload of an entry's value, as RESTORE takes it.

@@ -2,8 +2,9 @@ package rdb
 
 import (
 	"bytes"
+	"cmp"
+	"errors"
 	"fmt"
-	"math"
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
@@ -19,8 +20,31 @@ const (
 	typeSetTimes  = 24 // of Valkey
 	typeStream4   = 26
 	typeStream5   = 27
+	typeArray     = 28 // of Redis 8.8
 	streamIDBytes = 16
 )
+
+// Function is the Foreign of an entry that holds a function library.
+const Function = "function"
+
+// Release candidates of Redis 7.4 wrote hashes with expiring fields under these types. They differ from typeHashTimes and
+// typeHashTimesPack in having no base time; with absoluteTimes as the base they read the same.
+const (
+	typeHashTimesRC     = 22
+	typeHashTimesPackRC = 23
+	absoluteTimes       = "\x01\x00\x00\x00\x00\x00\x00\x00"
+)
+
+// releasedType maps the type of a release candidate to its successor.
+func releasedType(id byte, valkey bool) (released byte, changed bool) {
+	switch {
+	case id == typeHashTimesRC && !valkey:
+		return typeHashTimes, true
+	case id == typeHashTimesPackRC && !valkey:
+		return typeHashTimesPack, true
+	}
+	return id, false
+}
 
 // formOf returns how the elements of a type are written in a file. From 22 on types mean something else
 // in those of Valkey.
@@ -30,10 +54,16 @@ func formOf(id byte, valkey bool) (form, bool) {
 }
 
 // foreignName returns the name of a type that the store does not have.
-func foreignName(id byte) string {
-	switch id {
-	case typeModule:
+func foreignName(id byte, valkey bool) string {
+	switch {
+	case id == typeModule:
 		return "module"
+	case id == typeSetTimes && valkey:
+		return "expiring-set"
+	case id == typePathHash && valkey:
+		return "path-hash"
+	case id == typeArray && !valkey:
+		return "array"
 	}
 	return "type-" + strconv.Itoa(int(id))
 }
@@ -41,18 +71,18 @@ func foreignName(id byte) string {
 // readForeign passes over the value of a key.
 func (f *File) readForeign(id byte) (*Entry, error) {
 	e := &f.entry
-	switch {
+	switch e.Foreign = foreignName(id, f.valkey); {
+	case id == typeArray && !f.valkey:
+		f.skipArray()
 	case id == typeModule:
-		e.Foreign, e.Which = "module", moduleName(f.length(f.byte()))
+		e.Which = moduleName(f.length(f.byte()))
 		f.skipModuleValue()
 	case id == typeSetTimes && f.valkey:
-		e.Foreign = "expiring-set"
 		for n := f.length(f.byte()); n > 0 && !f.bad; n-- {
 			f.skipString()
 			f.take(8)
 		}
 	case id == typePathHash && f.valkey:
-		e.Foreign = "path-hash"
 		for n := f.length(f.byte()); n > 0 && !f.bad; n-- {
 			f.skipString()
 			f.skipStrings(2 * f.length(f.byte()))
@@ -64,6 +94,27 @@ func (f *File) readForeign(id byte) (*Entry, error) {
 		return nil, f.fail("the " + e.Foreign + " makes no sense")
 	}
 	return e, nil
+}
+
+// skipArray skips a sparse array: the number of elements, an optional insert position, and for each element its index, a
+// tag and its value.
+func (r *reader) skipArray() {
+	const text, integer, float, shortText = 0, 1, 2, 3
+	elements := r.number()
+	if r.number() != 0 {
+		r.number()
+	}
+	for ; elements > 0 && !r.bad; elements-- {
+		r.number()
+		switch r.number() {
+		case text, shortText:
+			r.skipString()
+		case integer, float:
+			r.take(8)
+		default:
+			r.bad = true
+		}
+	}
 }
 
 func (r *reader) skipStrings(n uint64) {
@@ -113,23 +164,24 @@ func moduleName(id uint64) string {
 	return string(name)
 }
 
-// readStream reads a stream as a whole. One that is too long for a cluster is passed over.
+// readStream reads a stream as a whole: its groups come last, and are needed before its entries can be written.
 func (f *File) readStream(id byte) (*Entry, error) {
 	f.keep = f.at()
-	for strings := 2 * f.length(f.byte()); strings > 0 && !f.bad; strings-- {
-		f.skipString()
-		if f.keep >= 0 && f.at()-f.keep > command.MaxValueBytes {
-			f.keep, f.entry.Longest = -1, math.MaxUint64
-		}
-	}
-	if f.skipStreamState(id); f.keep >= 0 {
-		f.entry.Longest = uint64(f.at() - f.keep)
-		return f.endValue(nil)
-	}
-	if f.entry.Value = []byte{}; f.bad {
+	f.entry.Longest = f.skipStreamPacks()
+	f.skipStreamState(id)
+	if f.entry.Value, f.keep = f.buf[f.keep:f.at():f.at()], -1; f.bad { // not copied, since it can be large
 		return nil, f.fail(fmt.Sprintf("the value of key %q makes no sense", f.key))
 	}
 	return &f.entry, nil
+}
+
+// skipStreamPacks skips the entries of a stream and returns the length of the longest listpack.
+func (r *reader) skipStreamPacks() (longest uint64) {
+	for packs := r.number(); packs > 0 && !r.bad; packs-- {
+		r.skipString()
+		longest = max(longest, r.skipString())
+	}
+	return longest
 }
 
 // skipStreamState passes over what is behind the entries of a stream: numbers about it, its groups with
@@ -185,16 +237,24 @@ func (r *reader) skipIDs() {
 	}
 }
 
-// libraryName returns the name of a library of functions, which its first line has.
-func libraryName(code []byte) []byte {
+// LibraryEntry returns the entry for the code of a function library, whose first line has its name.
+func LibraryEntry(code []byte) *Entry {
+	e := &Entry{Foreign: Function, Code: code}
 	line, _, _ := bytes.Cut(code, []byte("\n"))
-	_, name, _ := bytes.Cut(line, []byte("name="))
-	name, _, _ = bytes.Cut(name, []byte(" "))
-	return bytes.Clone(name)
+	header, _ := command.SplitWords(nil, line)
+	for _, word := range header {
+		if option, name, _ := bytes.Cut(word, []byte("=")); command.Is(option, "NAME") {
+			e.Key = name
+		}
+	}
+	return e
 }
 
-// unknown is the error for a type whose end nobody here can find.
+// unknown is the error for a type whose encoding is unknown, so that the rest of the file cannot be read.
 func (f *File) unknown(id byte) error {
-	writer := f.notes["redis-ver"] + f.notes["valkey-ver"]
-	return fmt.Errorf("key %q has a value of type %d (%s, written by version %s): this build does not know it", f.key, id, f.Version(), writer)
+	writer := cmp.Or(f.notes["valkey-ver"], f.notes["redis-ver"])
+	return fmt.Errorf("key %q has a value of type %d (%s, written by version %s): %w", f.key, id, f.Version(), writer, ErrUnknownType)
 }
+
+// ErrUnknownType is wrapped by the error for a file with a type from a newer server.
+var ErrUnknownType = errors.New("this build does not know it, and reads files up to Redis 8.8 and Valkey 9.1")

@@ -82,6 +82,12 @@ func ReadValue(id byte, b []byte, add func(Element)) bool {
 	if f.kind == store.Stream {
 		return readEntries(id, b, add)
 	}
+	sound, found := readElements(f, id, b, add)
+	return sound && found
+}
+
+// readElements reads a value that is not a stream. found is false for a collection without elements.
+func readElements(f form, id byte, b []byte, add func(Element)) (sound, found bool) {
 	v := value{form: f, id: id, add: add}
 	v.rest, v.budget = b, maxBytes
 	if v.id == typeHashTimes || v.id == typeHashTimesPack {
@@ -98,7 +104,7 @@ func ReadValue(id byte, b []byte, add func(Element)) bool {
 			v.readPack()
 		}
 	}
-	return !v.bad && v.found
+	return !v.bad, v.found
 }
 
 // readEntries calls add for the entries of a stream: the ID, and all fields with their values. There may

@@ -13,7 +13,7 @@ func ReadStream(id byte, value []byte, s *keyspace.Stream) bool {
 	r := streamReader{id: id, s: s}
 	r.rest, r.budget = value, maxBytes
 	for packs := r.length(r.byte()); packs > 0 && !r.bad; packs-- {
-		r.readPack()
+		r.streamPack(r.s.State().Last, r.s.Add)
 	}
 	r.readState()
 	for groups := r.length(r.byte()); groups > 0 && !r.bad; groups-- {
@@ -24,10 +24,8 @@ func ReadStream(id byte, value []byte, s *keyspace.Stream) bool {
 
 type streamReader struct {
 	reader
-	id     byte // of the type
-	s      *keyspace.Stream
-	fields [][]byte
-	names  [][]byte
+	id byte // of the type
+	s  *keyspace.Stream
 }
 
 func (r *reader) number() uint64 { return r.length(r.byte()) }
@@ -45,7 +43,9 @@ func (r *reader) rawID() keyspace.ID {
 	return keyspace.ID{Ms: binary.BigEndian.Uint64(b), Seq: binary.BigEndian.Uint64(b[8:])}
 }
 
-func (r *streamReader) readPack() {
+// streamPack calls add for the entries of the next listpack, whose IDs must be above last. The fields are valid during the call.
+func (r *reader) streamPack(last keyspace.ID, add func(id keyspace.ID, fields [][]byte)) {
+	var fields [][]byte
 	from := r.string(nil)
 	if r.bad = r.bad || len(from) != streamIDBytes; r.bad {
 		return
@@ -65,28 +65,29 @@ func (r *streamReader) readPack() {
 	}
 	entries := integer()
 	entries += integer() // deleted ones
-	r.names = texts(r.names, integer())
+	names := texts(nil, integer())
 	integer()
 	for ; entries > 0 && !p.bad; entries-- {
 		flags := integer()
 		id := keyspace.ID{Ms: base.Ms + uint64(integer())}
 		id.Seq = base.Seq + uint64(integer())
-		if r.fields = r.fields[:0]; flags&entryCommon != 0 {
-			for _, name := range r.names {
-				r.fields = append(r.fields, name, p.next(&p.reader, nil))
+		if fields = fields[:0]; flags&entryCommon != 0 {
+			for _, name := range names {
+				fields = append(fields, name, p.next(&p.reader, nil))
 			}
 		} else {
-			r.fields = texts(r.fields, 2*integer())
+			fields = texts(fields, 2*integer())
 		}
 		integer()
 		if p.bad || flags&entryDeleted != 0 {
 			continue
 		}
-		if len(r.fields) == 0 || id.Compare(r.s.State().Last) <= 0 {
+		if len(fields) == 0 || id.Compare(last) <= 0 {
 			p.bad = true
 			break
 		}
-		r.s.Add(id, r.fields)
+		last = id
+		add(id, fields)
 	}
 	r.bad = r.bad || p.bad || p.more() || p.bad
 }

@@ -1,0 +1,116 @@
+package rdb
+
+import (
+	"math"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/keyspace"
+)
+
+// Stream is a stream value decoded for a client. Its entries stay in the value until Each reads them.
+//
+// Unlike ReadStream, which defines what RESTORE accepts and therefore cannot change, it has no size limit and allows pending
+// entries without a consumer.
+type Stream struct {
+	State  keyspace.StreamState
+	Length uint64
+	// Bytes is the uncompressed size of all field names and values.
+	Bytes  uint64
+	Groups []StreamGroup
+
+	value []byte
+}
+
+// StreamGroup is a consumer group.
+type StreamGroup struct {
+	Name []byte
+	Last keyspace.ID
+	// Read is the group's entries-read counter, or -1 if it is unknown.
+	Read      int64
+	Consumers [][]byte
+	// Pending is sorted by ID.
+	Pending []StreamPending
+}
+
+// StreamPending is an entry that was delivered and not acknowledged.
+type StreamPending struct {
+	ID        keyspace.ID
+	Delivered int64
+	Count     uint64
+	// Consumer is an index into the group's Consumers, or -1 for an entry that XNACK has released.
+	Consumer int
+}
+
+// Owner returns the name of a pending entry's consumer, which is empty if it has none.
+func (g *StreamGroup) Owner(p *StreamPending) []byte {
+	if p.Consumer < 0 {
+		return []byte{}
+	}
+	return g.Consumers[p.Consumer]
+}
+
+// DecodeStream checks and decodes a stream value of the given type. The result refers to value.
+func DecodeStream(id byte, value []byte) (*Stream, bool) {
+	s := &Stream{value: value}
+	top := keyspace.ID{}
+	r := s.readEntries(func(id keyspace.ID, fields [][]byte) bool {
+		s.Length, top = s.Length+1, id
+		for _, f := range fields {
+			s.Bytes += uint64(len(f))
+		}
+		return true
+	})
+	length := r.number()
+	s.State = keyspace.StreamState{Last: r.streamID(), Added: length}
+	if id >= typeStream2 {
+		r.streamID() // the first
+		s.State.Deleted, s.State.Added = r.streamID(), r.number()
+	}
+	for groups := r.number(); groups > 0 && !r.bad; groups-- {
+		s.Groups = append(s.Groups, r.streamGroup(id))
+	}
+	return s, !r.bad && length == s.Length && s.State.Last.Compare(top) >= 0
+}
+
+// Each calls f for the entries in order, until it returns false. The fields are names and values in turn, valid during the call.
+func (s *Stream) Each(f func(id keyspace.ID, fields [][]byte) bool) { s.readEntries(f) }
+
+func (s *Stream) readEntries(f func(id keyspace.ID, fields [][]byte) bool) *reader {
+	r := &reader{rest: s.value, budget: math.MaxUint64}
+	last, more := keyspace.ID{}, true
+	for packs := r.number(); packs > 0 && !r.bad && more; packs-- {
+		r.streamPack(last, func(id keyspace.ID, fields [][]byte) { last, more = id, more && f(id, fields) })
+	}
+	return r
+}
+
+func (r *reader) streamGroup(id byte) StreamGroup {
+	g := StreamGroup{Name: r.string(nil), Last: r.streamID(), Read: -1}
+	if id >= typeStream2 {
+		g.Read = max(int64(r.number()), -1)
+	}
+	for n := r.number(); n > 0 && !r.bad; n-- {
+		g.Pending = append(g.Pending, StreamPending{ID: r.rawID(), Delivered: int64(r.uint64()), Count: r.number(), Consumer: -1})
+	}
+	slices.SortFunc(g.Pending, func(a, b StreamPending) int { return a.ID.Compare(b.ID) })
+	unowned := uint64(len(g.Pending))
+	for n := r.number(); n > 0 && !r.bad; n-- {
+		g.Consumers = append(g.Consumers, r.string(nil))
+		if r.take(8); id >= typeStream3 { // when it was last seen, and last active
+			r.take(8)
+		}
+		for owned := r.number(); owned > 0 && !r.bad; owned-- {
+			i, found := slices.BinarySearchFunc(g.Pending, r.rawID(), func(p StreamPending, id keyspace.ID) int { return p.ID.Compare(id) })
+			if r.bad = r.bad || !found || g.Pending[i].Consumer >= 0; !r.bad {
+				g.Pending[i].Consumer = len(g.Consumers) - 1
+				unowned--
+			}
+		}
+	}
+	if id >= typeStream5 {
+		r.skipIDs() // those without a consumer
+	} else if unowned > 0 {
+		r.bad = true
+	}
+	return g
+}
