@@ -109,7 +109,7 @@ var replicaMutants = []mutant{
 	{
 		name: "forget the lease re-check", breaks: "a leader that was stopped in the middle of a read serves nothing stale",
 		file: "internal/kv/replica/read.go", in: "func (r *Replica) TryRead(",
-		old: "!r.lease.held(check, monotonic, wall) {", new: "!r.lease.held(check, monotonic, wall) && false {",
+		old: "|| !r.lease.held(check, monotonic, wall) {", new: "|| !r.lease.held(check, monotonic, wall) && false {",
 		killers: []killer{{simTests, "TestALeaderThatWasStopped"}},
 	},
 	{

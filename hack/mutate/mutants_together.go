@@ -40,6 +40,11 @@ var togetherMutants = []mutant{
 		killers: []killer{{nodeTests, "TestUndeclaredKeys"}},
 	},
 	{
+		name: "overtake a write that waits for a lock", breaks: "the writes of a pipeline take effect in order",
+		file: "internal/kv/replica/parked.go", in: "func (r *Replica) meetsLock(", old: "behind && call.Ordered", new: "behind && false",
+		killers: []killer{{nodeTests, "TestPipelinedWrites"}},
+	},
+	{
 		name: "exchange databases while others look", breaks: "nobody sees half of two databases that SWAPDB exchanges",
 		file: "internal/kv/command/everything.go", in: "func lockOn(", old: "return st.Document(store.Transactions, everythingLock)", new: "return nil",
 		killers: []killer{{nodeTests, "TestNobodySeesHalfOfTwoDatabases"}},

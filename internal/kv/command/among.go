@@ -1,35 +1,51 @@
 package command
 
-// A read that follows a write of its key in a pipeline has to wait until that is in the log. A quick one goes into the log among the
-// writes instead, and all of them wait once:
+// A read that follows a write in a pipeline must take effect after it. To spare the connection a disk sync for each such read, the
+// read goes into the log behind the write and is executed when the entry is applied:
 //
-//	RINGKV.AMONG command key [argument ...]
-var amongSpec = &Spec{
-	Name: "ringkv.among", Arity: -3, Format: 4,
-	Flags: Write | Internal, Scope: Key, KeySpecs: []KeySpec{{Flags: KeyRO, Begin: 2, Step: 1}},
-	Run: func(c *Context, args [][]byte, r *Reply) {
-		if spec := c.Table.Executable(args[1:]); spec != nil && spec.isQuickRead(args[1:]) {
+//	RINGKV.AMONG command key [argument ...]      a constant-time read
+//	RINGKV.AMONGANY command key [argument ...]   any read of one key
+var (
+	amongSpec    = loggedReadSpec("ringkv.among", 4, (*Spec).isQuickRead)
+	amongAnySpec = loggedReadSpec("ringkv.amongany", 5, (*Spec).isSingleKeyRead)
+)
+
+func loggedReadSpec(name string, format int, accepts func(*Spec, [][]byte) bool) *Spec {
+	return &Spec{
+		Name: name, Arity: -3, Format: format,
+		Flags: Write | Internal, Scope: Key, KeySpecs: []KeySpec{{Flags: KeyRO, Begin: 2, Step: 1}},
+		Run: func(c *Context, args [][]byte, r *Reply) {
+			spec := c.Table.Executable(args[1:])
+			if spec == nil || !accepts(spec, args[1:]) {
+				r.Error("ERR malformed read")
+				return
+			}
+			c.brief = r.most == unreadReply // a read changes nothing, so followers skip a long one
 			c.ExecuteWithin(spec, args[1:], r)
-		} else {
-			r.Error("ERR malformed read")
-		}
-	},
-	Asked: func(args [][]byte) [][]byte { return plainNames(args[1:]) },
+			c.brief, c.long = false, false
+		},
+		Asked: func(args [][]byte) [][]byte { return plainNames(args[1:]) },
+	}
 }
 
-// isQuickRead tells whether a call looks up something in one key.
-func (s *Spec) isQuickRead(args [][]byte) bool {
-	return s.Flags&(ReadOnly|Fast|Internal) == ReadOnly|Fast && s.Wait == nil && s.FirstKey == 1 && len(s.KeySpecs) == 1 &&
+// isSingleKeyRead reports whether a call reads exactly one key, its first argument, and never blocks.
+func (s *Spec) isSingleKeyRead(args [][]byte) bool {
+	return s.Flags&(ReadOnly|Internal) == ReadOnly && s.Wait == nil && s.FirstKey == 1 && len(s.KeySpecs) == 1 &&
 		(s.Scope == Key && s.LastKey == 1 || s.Scope == Keys && len(args) == 2)
 }
 
-// AmongWrites returns the command by which a read is executed among the writes of a batch, or false if it is none for that.
-func AmongWrites(spec *Spec, args [][]byte) (*Spec, [][]byte, bool) {
-	if !spec.isQuickRead(args) {
-		return spec, args, false
-	}
-	return amongSpec, append([][]byte{[]byte(amongSpec.Name)}, args...), true
-}
+// isQuickRead reports whether a call is a single-key read that takes constant time.
+func (s *Spec) isQuickRead(args [][]byte) bool { return s.Flags&Fast != 0 && s.isSingleKeyRead(args) }
 
-// AmongFormat is from which format of batches on all nodes know such reads.
-const AmongFormat = 4
+// LoggedRead returns the command that executes a read at its position in the log. It returns the read itself if the
+// cluster's batch format has no such command for it.
+func LoggedRead(spec *Spec, args [][]byte, format int) (*Spec, [][]byte) {
+	logged := amongAnySpec
+	if spec.isQuickRead(args) {
+		logged = amongSpec
+	}
+	if format < logged.Format || !spec.isSingleKeyRead(args) || spec.NeededFormat(args) > logged.Format {
+		return spec, args
+	}
+	return logged, append([][]byte{[]byte(logged.Name)}, args...)
+}

@@ -42,6 +42,10 @@ type Call struct {
 	// was not executed, since that is not so any more; see split.go.
 	Splits int
 	Astray bool
+	// Ordered: the call is part of a pipeline. Such a write must not overtake earlier writes of its client to the same
+	// partition, and such a read reports in ReadAt which state it saw.
+	Ordered bool
+	ReadAt  Position
 	// OnComplete, if set, is called by Complete or Finish instead of waking a
 	// waiter. It must not block.
 	OnComplete func(*Call)
@@ -49,6 +53,13 @@ type Call struct {
 	allowance Allowance // see Charge
 	state     atomic.Uint32
 	wake      chan struct{}
+}
+
+// Position is a state of a partition.
+type Position struct {
+	Known     bool // false for a call that failed, or that was not executed by one partition
+	Partition uint32
+	Revision  uint64
 }
 
 // Client is whoever sends calls: a connection, or a request over HTTP. One that gives up
@@ -135,6 +146,7 @@ func (c *Call) Reset(spec *Spec, args [][]byte, proto uint8) {
 	c.Brief, c.TakesLong, c.Locked, c.Splits, c.Astray = false, false, false, 0, false
 	c.ReadAny, c.Cluster, c.Audience, c.Client, c.Deadline, c.OnComplete = false, false, Inside, nil, time.Time{}, nil
 	c.Witness, c.Trail = nil, nil
+	c.Ordered, c.ReadAt = false, Position{}
 	c.Out = Reply{Buf: c.Out.Buf[:0], Proto: proto}
 	if c.wake == nil {
 		c.wake = make(chan struct{}, 1)
@@ -149,7 +161,7 @@ func (c *Call) Reset(spec *Spec, args [][]byte, proto uint8) {
 // Repeat prepares a complete call to be submitted again. Its reply is dropped.
 func (c *Call) Repeat() {
 	c.Brief, c.TakesLong, c.Locked, c.Splits, c.Astray = false, false, false, 0, false
-	c.Out = Reply{Proto: c.Out.Proto}
+	c.Out, c.ReadAt = Reply{Proto: c.Out.Proto}, Position{}
 	c.state.Store(pending)
 }
 

@@ -143,7 +143,10 @@ func (c *Context) TakesLong(elements int) bool {
 
 // Contexts lends contexts to reads, so that a read allocates nothing. The zero
 // value is ready; any goroutine may use it.
-type Contexts struct{ pool sync.Pool }
+type Contexts struct {
+	pool  sync.Pool
+	brief briefLocker
+}
 
 // Read runs a read on a store, whose lock it takes, and puts the reply into the
 // call, which it does not complete. Now is in milliseconds since the Unix epoch. If a transaction over
@@ -156,7 +159,12 @@ func (p *Contexts) Read(c *Call, st *store.Store, now int64, partition, partitio
 	}
 	ctx.Store, ctx.Now, ctx.Partition, ctx.Partitions, ctx.Databases = st, now, partition, partitions, databases
 	ctx.brief, ctx.long = c.Brief, false
-	st.RLock()
+	if !c.Brief {
+		st.RLock()
+	} else if c.TakesLong = !p.brief.rLock(&st.RWMutex); c.TakesLong {
+		p.pool.Put(ctx)
+		return
+	}
 	if c.Astray = partitions > 1 && c.IsAstray(st); c.Astray {
 		st.RUnlock()
 		p.pool.Put(ctx)
@@ -165,6 +173,7 @@ func (p *Contexts) Read(c *Call, st *store.Store, now int64, partition, partitio
 	if c.Locked = st.Documents(store.Transactions) > 0 && c.meetsLock(st, partition); !c.Locked {
 		ctx.checkLocks, ctx.metLock = !c.ReadAny && st.Documents(store.Transactions) > 0, false
 		c.runRead(ctx)
+		c.ReadAt = Position{Known: true, Partition: partition, Revision: st.Revision()}
 		if c.Locked = ctx.metLock; c.Locked {
 			c.Out.Reset()
 		} else if c.Witness != nil {

@@ -155,4 +155,4 @@ func Move(layout ring.Layout, key []byte, from, to int) (*Spec, [][]byte) {
 }
 
 // Databases are the commands of nodes that make databases possible, and reads among writes.
-var Databases = []*Spec{insideReading, insideWriting, moving, amongSpec}
+var Databases = []*Spec{insideReading, insideWriting, moving, amongSpec, amongAnySpec}

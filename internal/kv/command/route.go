@@ -273,7 +273,7 @@ func (r *Router) splitKeys(dst []Part, c *Call) []Part {
 // NewPart makes a call for a part of c.
 func (c *Call) NewPart(args [][]byte) *Call {
 	p := NewCall(c.Spec, args, c.Out.Proto)
-	p.ReadAny, p.Deadline, p.Witness = c.ReadAny, c.Deadline, c.Witness
+	p.ReadAny, p.Deadline, p.Witness, p.Ordered = c.ReadAny, c.Deadline, c.Witness, c.Ordered
 	p.ChargeTo(c.Allowance())
 	return p
 }

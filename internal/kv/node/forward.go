@@ -16,6 +16,9 @@ import (
 // revisionsFormat is that of batches since which builds reply with revisions when they are asked.
 const revisionsFormat = 4
 
+// orderedFormat is the first batch format whose nodes know ForwardRequest.Ordered.
+const orderedFormat = 5
+
 // remoteOrigin marks a request that another node forwarded.
 type remoteOrigin struct {
 	from  cluster.NodeID
@@ -31,6 +34,7 @@ type remoteCall struct {
 	call    command.Call // nobody waits for it: it ends in answerRemote
 	origin  remoteOrigin
 	sent    replica.Sent
+	record  command.Record
 	account command.Account
 	reply   [24]byte
 }
@@ -56,7 +60,8 @@ func (n *Node) forward(leads *cluster.Leadership, c *replica.Request) {
 	id, to, format := n.forwards.number(), leads.Leader.Node, n.view.Load().m.Format()
 	request := transport.ForwardRequest{
 		ID: id, Partition: c.Partition, Write: c.IsWrite(), ReadAny: c.Call.ReadAny, First: own.first, Proto: c.Call.Out.Proto, Splits: c.Call.Splits,
-		Revisions: c.Call.Witness != nil && format >= revisionsFormat,
+		Revisions: (c.Call.Witness != nil || c.Call.Ordered && !c.IsWrite()) && format >= revisionsFormat,
+		Ordered:   c.Call.Ordered && c.IsWrite() && format >= orderedFormat,
 		TimeoutMs: uint32(min(left.Milliseconds(), math.MaxUint32)), Args: args,
 	}
 	if c.IsWrite() && c.Wait == nil && !isErrand(c) && format >= namesFormat {
@@ -97,16 +102,16 @@ func (n *Node) Forward(from cluster.NodeID, req *transport.ForwardRequest) {
 		n.answerRemote(origin, nil, replica.NotExecuted)
 		return
 	}
-	a := &remoteCall{origin: origin, call: command.Call{Spec: spec, Args: req.Args, Splits: req.Splits}}
+	a := &remoteCall{origin: origin, call: command.Call{Spec: spec, Args: req.Args, Splits: req.Splits, Ordered: req.Ordered}}
 	a.call.Out.Buf, a.call.Out.Proto = a.reply[:0], req.Proto
 	chargeForwarded(n.budget, a, req.ReplyLimit)
 	c := &a.request
 	*c = replica.Request{
-		Call: &a.call, Partition: req.Partition, Origin: &a.origin,
+		Call: &a.call, Partition: req.Partition, Origin: &a.origin, Peer: from,
 		Deadline: n.clock.Monotonic() + (time.Duration(req.TimeoutMs) * time.Millisecond).Nanoseconds(),
 	}
 	if req.Revisions {
-		c.Call.Witness = new(command.Record)
+		c.Call.Witness = &a.record
 	}
 	if c.IsWrite() && (v.routing.leader(c.Partition) != n.id || !n.isAddressed(from, req, a)) {
 		// A replica that led a moment ago would keep it. It has to wait where somebody
@@ -149,7 +154,7 @@ func (n *Node) ForwardReply(from cluster.NodeID, reply *transport.ForwardReply) 
 		f, ok = n.away.take(reply.ID)
 	}
 	if !ok {
-		if !n.heardOfMessages(from, reply) && !n.heardOfUsers(from, reply) && !n.heardOfWait(reply) {
+		if !n.stalls.receive(reply) && !n.heardOfMessages(from, reply) && !n.heardOfUsers(from, reply) && !n.heardOfWait(reply) {
 			n.forwards.heed(reply) // or it has been given up on
 		}
 		return
@@ -157,6 +162,9 @@ func (n *Node) ForwardReply(from cluster.NodeID, reply *transport.ForwardReply) 
 	switch reply.Status {
 	case transport.ForwardOK:
 		f.request.Call.Receive(f.request.Partition, reply.Reply)
+		if !f.request.IsWrite() {
+			f.request.Call.ReadAt = command.Position{Known: true, Partition: f.request.Partition, Revision: reply.After}
+		}
 		if w := f.request.Call.Witness; w != nil && reply.After > 0 {
 			w.Executed(f.request.Partition, command.Revisions{Before: reply.Before, Seen: reply.Seen, After: reply.After})
 		}

@@ -3,8 +3,10 @@ package node
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/transport"
 )
 
 // forwards keeps the calls that other nodes work on, by request ID.
@@ -56,6 +58,15 @@ func (f *forwards) takeAll(match func(forwarded) bool) []forwarded {
 	return out
 }
 
+// extend gives all calls more time.
+func (f *forwards) extend(by time.Duration) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, x := range f.open {
+		x.request.Deadline += by.Nanoseconds()
+	}
+}
+
 // lostTo removes the calls that a node works on.
 func (f *forwards) lostTo(node cluster.NodeID) []forwarded {
 	return f.takeAll(func(x forwarded) bool { return x.to == node })
@@ -77,6 +88,23 @@ func (n *Node) endForwards(now int64) {
 		return (!f.request.IsWrite() || f.request.Wait != nil) && leads.Leader.Node != "" && leads.Leader.Node != f.to
 	}) {
 		n.forwardLost(f)
+	}
+}
+
+// extendForwards gives all calls that other nodes work on more time.
+func (n *Node) extendForwards(by time.Duration) {
+	n.forwards.extend(by)
+	n.away.extend(by)
+}
+
+// replyToAll sends an unsolicited reply to every peer.
+func (n *Node) replyToAll(reply *transport.ForwardReply) {
+	if v := n.view.Load(); v != nil {
+		for _, m := range v.m.Members {
+			if m.ID != n.id {
+				n.transport.SendForwardReply(m.ID, reply)
+			}
+		}
 	}
 }
 

@@ -104,6 +104,7 @@ type Node struct {
 	topology  atomic.Pointer[builtTopology]
 	memory    memory
 	budget    *budget.Budget
+	stalls    stalls
 	forwards  forwards
 	away      forwards // calls that wait for elements at other nodes
 	nextAway  int64    // monotonic, when to look after those; keepHouse's

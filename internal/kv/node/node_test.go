@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -35,6 +36,7 @@ type seat struct {
 	node *Node
 	http *http.Server
 
+	callTimeout  time.Duration
 	requireLogin bool
 	openRestore  func(cluster.BackupPlace) (bucket.Bucket, error)
 	openBackups  func(cluster.BackupPlace) (bucket.Bucket, error)
@@ -65,7 +67,7 @@ func (s *seat) start() {
 	}
 	n, err := Open(Options{
 		FS: vfs.OS{}, Dir: s.dir, Name: s.name, PeerAddress: s.address(), RESPAddress: s.name + ":6379", ClusterAddress: s.clusterAddress(), Log: s.log, RequireLogin: s.requireLogin, OpenRestore: s.openRestore, OpenBackups: s.openBackups,
-		CallTimeout: patience, // an election may take its time on a busy machine
+		CallTimeout: cmp.Or(s.callTimeout, patience), // an election may take its time on a busy machine
 		Logger:      slog.New(slog.NewTextHandler(s.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
 	})
 	require.NoError(s.t, err)

@@ -128,6 +128,10 @@ func (n *Node) open() error {
 		return fmt.Errorf("%s has a cluster map but its log does not know the cluster: the log was lost; "+
 			"empty the volume so that the node comes back as a new one", n.dir)
 	}
+	n.stalls.clock, n.stalls.broadcast, n.stalls.extend = n.clock, n.replyToAll, n.extendForwards
+	if n.opts.Driver == nil {
+		n.stalls.interval = time.Duration(n.timing.HeartbeatTicks) * n.timing.Tick
+	}
 	peers := transport.Config{Self: n.id, ClusterID: n.clusterID, Handler: n, Logger: n.logger, TLS: n.opts.DialTLS, RequireTLS: n.RequiresPeerTLS}
 	if n.opts.Driver != nil {
 		n.transport = n.opts.Driver.Transport(peers)

@@ -40,7 +40,11 @@ func (s *shard) Send(to cluster.NodeID, partition uint32, m replica.Message) {
 		s.out = slices.Insert(s.out, i, &outbox{to: to})
 	}
 	o := s.out[i]
-	o.messages = append(o.messages, transport.Message{Partition: partition, Raft: m.Raft, SentAt: m.SentAt, Echo: m.Echo})
+	message := transport.Message{Partition: partition, Raft: m.Raft, SentAt: m.SentAt, Echo: m.Echo}
+	o.messages = append(o.messages, message)
+	if isHeartbeat(m.Raft) {
+		s.heartbeats.record(to, message, s.lastTick)
+	}
 	switch {
 	case m.Raft.GetType() == raftpb.MsgHeartbeatResp && len(m.Raft.GetContext()) == 0:
 		o.answers = true

@@ -11,8 +11,7 @@ import (
 
 // Healthy tells whether the event loops run.
 func (n *Node) Healthy() bool {
-	const stalled = 10 * time.Second
-	return n.clock.Monotonic()-n.beats.Load() < stalled.Nanoseconds()
+	return n.clock.Monotonic()-n.beats.Load() < maxStall.Nanoseconds()
 }
 
 // electionGrace is how long a node that served may serve nothing before it counts as not

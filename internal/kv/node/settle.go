@@ -95,6 +95,7 @@ func (n *Node) reply(c *replica.Request) {
 
 // fail completes a call of this node's own with an error.
 func (n *Node) fail(c *replica.Request, message string) {
+	c.Call.ReadAt = command.Position{}
 	c.Call.Out.Reset()
 	c.Call.Out.Error(message)
 	n.reply(c)

@@ -23,6 +23,8 @@ type shard struct {
 	wake  chan struct{} // holds one token when the inbox is not empty
 	// wakeUp takes the place of wake if the node has a driver.
 	wakeUp func()
+	// heartbeats are repeated while the goroutine is stalled; see stall.go.
+	heartbeats heartbeats
 
 	// Owned by the goroutine.
 
@@ -39,6 +41,7 @@ type shard struct {
 	ticks    int
 	wrote    int
 	lastTick int64
+	stalled  int64 // how much of stalls.elapsed has been added to the deadlines of the replicas' calls
 	// lastGiven is the place in inOrder of the last leadership that was given away, and reclaiming that of the
 	// replica which gives memory back.
 	lastGiven, reclaiming int
@@ -121,6 +124,8 @@ func (s *shard) run() {
 	tick := s.node.timing.Tick
 	timer := time.NewTimer(tick)
 	defer timer.Stop()
+	watchdog := s.node.stalls.watch(s.repeatHeartbeats)
+	defer watchdog.stop()
 	for {
 		select {
 		case <-s.node.stopping:
@@ -134,7 +139,16 @@ func (s *shard) run() {
 		}
 		if s.round() {
 			timer.Reset(tick)
+			watchdog.reset()
 		}
+	}
+}
+
+// repeatHeartbeats sends the heartbeats again that were current when a stall began. Any goroutine may call it.
+func (s *shard) repeatHeartbeats(stalledSince int64) {
+	t := s.node.timing
+	for to, messages := range s.heartbeats.since(stalledSince - int64(t.ElectionTicks)*t.Tick.Nanoseconds()) {
+		s.node.transport.Send(to, messages)
 	}
 }
 
@@ -154,7 +168,12 @@ func (s *shard) round() (ticked bool) {
 	if now := s.node.clock.Monotonic(); now-s.lastTick >= s.node.timing.Tick.Nanoseconds() {
 		s.lastTick, ticked = now, true
 		s.ticks++
+		stalled := s.node.stalls.elapsed() - s.stalled
+		s.stalled += stalled
 		for _, r := range s.inOrder {
+			if stalled > 0 {
+				r.ExtendDeadlines(stalled)
+			}
 			r.Tick()
 			s.touch(r)
 		}

@@ -213,8 +213,11 @@ func (n *Node) execute(c *replica.Request) {
 
 // readAside answers a read that takes long, on a goroutine that nobody waits for.
 func (n *Node) readAside(r *replica.Replica, c *replica.Request) {
+	watchdog := n.stalls.watch(nil)
+	answered := r.TryRead(c.Call, n.clock.Monotonic())
+	watchdog.stop()
 	switch {
-	case r.TryRead(c.Call, n.clock.Monotonic()):
+	case answered:
 		n.answered(c, replica.Done)
 	case !r.Submit(c):
 		n.settle(c, replica.NotExecuted)

@@ -30,7 +30,7 @@ type together struct {
 	node     *Node
 	call     *command.Call // the client's, until it is answered
 	answered bool
-	deadline int64
+	due      int64               // the deadline, less the time that long commands had taken when the call began; see deadline
 	done     func()              // called when the client is answered
 	patient  bool                // ask for one lock after the other
 	scouted  bool                // see scout
@@ -48,7 +48,7 @@ type together struct {
 
 // startTogether starts such a call.
 func (n *Node) startTogether(b *batch, c *command.Call, deadline int64) {
-	t := &together{node: n, call: c, deadline: deadline, done: func() {}}
+	t := &together{node: n, call: c, due: deadline - n.stalls.elapsed(), done: func() {}}
 	if c.Spec.IsWrite() {
 		t.done = b.noteWide(c)
 	}
@@ -60,13 +60,15 @@ func (n *Node) startTogether(b *batch, c *command.Call, deadline int64) {
 func (n *Node) reaching(c *command.Call, deadline int64) *command.Call {
 	first := c.NewPart(c.Args)
 	first.Client = c.Client
+	due := deadline - n.stalls.elapsed()
 	first.OnComplete = func(first *command.Call) {
 		if !c.Spec.LacksKeys(first.Out.Buf) {
+			c.ReadAt = first.ReadAt
 			c.Out.Take(first.Out.Buf)
 			c.Finish()
 			return
 		}
-		t := &together{node: n, call: c, deadline: deadline, done: func() {}, reached: [][]byte{}}
+		t := &together{node: n, call: c, due: due, done: func() {}, reached: [][]byte{}}
 		if !c.Spec.AnyKey(c.Args, func([]byte) bool { return true }) {
 			t.reached = [][]byte{{}} // it has to begin somewhere
 		}
@@ -109,7 +111,7 @@ func (t *together) begin() {
 		return
 	}
 	// What locks must not be sent twice: the second one could come when all is over.
-	t.all(places, t.deadline, t.carry, func(at *command.Place) (*command.Spec, [][]byte) { return t.lockOf(at, true) }, func(replies [][]byte) {
+	t.all(places, t.deadline(), t.carry, func(at *command.Place) (*command.Spec, [][]byte) { return t.lockOf(at, true) }, func(replies [][]byte) {
 		t.locked(places, replies)
 	})
 }
@@ -135,7 +137,7 @@ func (t *together) insist(partition uint32, spec *command.Spec, args [][]byte, d
 // scout runs a script on what its keys hold, to find out which others it needs. That is quicker than to do so
 // when all are locked.
 func (t *together) scout() {
-	t.all(t.plan.Places, t.deadline, t.carry, t.plan.Glance, func(replies [][]byte) {
+	t.all(t.plan.Places, t.deadline(), t.carry, t.plan.Glance, func(replies [][]byte) {
 		for i, at := range t.plan.Places {
 			if !t.plan.Locked(at, replies[i]) { // it will show again
 				t.begin()
@@ -176,7 +178,7 @@ func (t *together) lockNext(places []*command.Place, replies [][]byte) {
 	}
 	at := places[len(replies)]
 	spec, args := t.lockOf(at, false)
-	t.carry(at.Partition, spec, args, t.deadline, func(reply []byte) {
+	t.carry(at.Partition, spec, args, t.deadline(), func(reply []byte) {
 		replies = append(replies, reply)
 		if t.plan.Locked(at, reply) {
 			t.lockNext(places, replies)
@@ -207,6 +209,15 @@ func (t *together) giveBack(places []*command.Place, why []byte) {
 		r := command.Reply{Proto: t.call.Out.Proto}
 		r.NullArray()
 		t.answer(r.Buf)
+	default:
+		t.fail(why)
+	}
+}
+
+// fail handles the error reply of a step that changed nothing. The protocol's own errors start another attempt, and
+// never reach the client.
+func (t *together) fail(why []byte) {
+	switch {
 	case is(why, command.ErrLocked):
 		t.patient = true
 		t.begin()
@@ -226,8 +237,8 @@ func is(reply []byte, message string) bool {
 // again begins anew after a while.
 func (t *together) again() {
 	n := t.node
-	if n.isStopping() || t.call.Client.HasLeft() || n.clock.Monotonic()+retryAfter.Nanoseconds() >= t.deadline {
-		t.refuse(command.ClusterDown + " its keys lie in several partitions, which could not be had together in time: the command was not executed")
+	if n.isStopping() || t.call.Client.HasLeft() || n.clock.Monotonic()+retryAfter.Nanoseconds() >= t.deadline() {
+		t.refuse(command.ClusterDown + " timed out locking keys across partitions: the command was not executed")
 		return
 	}
 	// A split is over in a millisecond or two, a backup holds writes for longer.
@@ -254,12 +265,12 @@ func (t *together) act() {
 // actIn has one partition do all there is to do. The others have only been looked at.
 func (t *together) actIn(at *command.Place) {
 	spec, args := t.plan.Finish(at, t.id)
-	t.carry(at.Partition, spec, args, t.deadline, func(reply []byte) {
+	t.carry(at.Partition, spec, args, t.deadline(), func(reply []byte) {
 		switch {
 		case t.plan.Done(at, reply):
 			t.succeed()
 			t.release(t.plan.Places)
-		case command.HasChanged(reply): // the lock was gone
+		case command.HasChanged(reply), is(reply, command.ErrHeld): // the lock was gone, or the partition has split since
 			t.giveBack(t.plan.Places, []byte("-"+command.ErrGivenUp))
 		default:
 			t.answer(reply)
@@ -271,7 +282,7 @@ func (t *together) actIn(at *command.Place) {
 func (t *together) decide() {
 	decider := t.plan.Decider()
 	spec, args := t.plan.Decide(t.id)
-	t.carry(decider.Partition, spec, args, t.deadline, func(reply []byte) {
+	t.carry(decider.Partition, spec, args, t.deadline(), func(reply []byte) {
 		switch {
 		case t.plan.Done(decider, reply):
 			t.finish()
@@ -285,7 +296,7 @@ func (t *together) decide() {
 
 // settle finds out what became of a decision, or sees to it that there will be none.
 func (t *together) settle(unknown []byte) {
-	deadline := t.deadline
+	deadline := t.deadline()
 	if t.isLate() {
 		t.answer(unknown)
 		deadline = t.clearing()
@@ -309,7 +320,7 @@ func (t *together) settle(unknown []byte) {
 
 // finish has the other partitions do their part of what is decided.
 func (t *together) finish() {
-	others, deadline := t.plan.Places[:len(t.plan.Places)-1], t.deadline
+	others, deadline := t.plan.Places[:len(t.plan.Places)-1], t.deadline()
 	if t.isLate() {
 		deadline = t.clearing()
 	}
@@ -352,8 +363,11 @@ func (n *Node) lendScripts(to *store.Store) {
 	to.BorrowDocuments(from)
 }
 
+// deadline returns when the transaction times out. Time spent waiting for long commands does not count.
+func (t *together) deadline() int64 { return t.due + t.node.stalls.elapsed() }
+
 func (t *together) isLate() bool {
-	return t.answered || t.node.clock.Monotonic()+retryAfter.Nanoseconds() >= t.deadline
+	return t.answered || t.node.clock.Monotonic()+retryAfter.Nanoseconds() >= t.deadline()
 }
 
 func (t *together) clearing() int64 { return t.node.clock.Monotonic() + clearingTime.Nanoseconds() }

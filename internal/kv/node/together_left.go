@@ -60,6 +60,7 @@ func (u *unfinished) forget(partition uint32, how []byte, ids ...[]byte) {
 func (n *Node) lookAfterTogether(now int64) {
 	n.sendForgets(now)
 	seen := map[leftKey]int64{}
+	active := now - n.stalls.elapsed() // a transaction that waits for a long command is not abandoned
 	for _, r := range n.allReplicas() {
 		if _, leading := r.Leadership(); !leading {
 			continue
@@ -67,10 +68,10 @@ func (n *Node) lookAfterTogether(now int64) {
 		for _, x := range leftIn(r, n.clock.WallMillis()-decisionMemory.Milliseconds()) {
 			since, known := n.together.seen[x.leftKey]
 			if !known {
-				since = now
+				since = active
 			}
-			if now-since >= n.patienceWith(x.node).Nanoseconds() {
-				since = now // and again, if that does not help
+			if active-since >= n.patienceWith(x.node).Nanoseconds() {
+				since = active // and again, if that does not help
 				x.end(n, now+clearingTime.Nanoseconds())
 			}
 			seen[x.leftKey] = since

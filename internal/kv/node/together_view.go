@@ -8,15 +8,15 @@ const maxViews = 3
 // view reads all keys twice: if none has changed, what was read is of one moment.
 func (t *together) view() {
 	places := t.plan.Places
-	t.all(places, t.deadline, t.carry, t.plan.Ask, func(asked [][]byte) {
+	t.all(places, t.deadline(), t.carry, t.plan.Ask, func(asked [][]byte) {
 		next := 0
 		for i, at := range places {
 			if _, _, ok := t.plan.View(at, asked[i]); !ok {
-				t.answer(asked[i])
+				t.fail(asked[i])
 				return
 			}
 		}
-		t.all(places, t.deadline, t.carry, func(at *command.Place) (*command.Spec, [][]byte) {
+		t.all(places, t.deadline(), t.carry, func(at *command.Place) (*command.Spec, [][]byte) {
 			spec, args, _ := t.plan.View(at, asked[next])
 			next++
 			return spec, args
@@ -32,7 +32,7 @@ func (t *together) viewed(replies [][]byte) {
 			t.begin()
 			return
 		default:
-			t.answer(replies[i])
+			t.fail(replies[i])
 			return
 		}
 	}

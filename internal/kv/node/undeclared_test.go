@@ -96,3 +96,31 @@ func TestScriptsWithDeclaredKeysDoNotWaitForOtherLocks(t *testing.T) {
 	require.Equal(t, 1, locks([]*seat{s}))
 	finish()
 }
+
+func TestPipelinedWritesDoNotOvertakeOneThatWaitsForALock(t *testing.T) {
+	t.Parallel()
+	seats := startSpreading(t, 2, 4, 2)
+	for _, s := range seats { // one leads the partition, the other forwards
+		finish := lockKey(t, s, "b")
+		client, first, second := new(command.Client), s.newCall("SET", "b", "1"), s.newCall("SET", "{b}"+s.name, "2")
+		first.Client, second.Client, second.Ordered = client, client, true
+		s.node.Submit([]*command.Call{first, second})
+		require.Equal(t, "+OK\r\n", s.do("SET", "{b}3", "3"), "a write that is not pipelined does not wait")
+		require.Equal(t, "$-1\r\n", s.do("GET", "{b}"+s.name))
+		finish()
+		require.Equal(t, "+OK\r\n", string(first.Wait()))
+		require.Equal(t, "+OK\r\n", string(second.Wait()))
+	}
+}
+
+// A partition that has just split refuses the steps of a transaction that was planned before.
+func TestCrossPartitionReadsRetryWhenAPartitionRefusesThem(t *testing.T) {
+	t.Parallel()
+	s := startSpreading(t, 1, 4, 1)[0]
+	s.do("MSET", "a", "1", "b", "2")
+	c := s.newCall(multi([]string{"GET", "a"}, []string{"GET", "b"})...)
+	plan, _ := s.node.view.Load().router.Plan(c, 1, 1, nil)
+	tx := &together{node: s.node, call: c, plan: plan, due: s.node.clock.Monotonic() + patience.Nanoseconds(), done: func() {}}
+	tx.viewed([][]byte{[]byte("-" + command.ErrHeld + "\r\n"), nil})
+	require.Equal(t, "*2 $1 1 $1 2", lines(string(c.Wait())))
+}

@@ -42,6 +42,8 @@ type Request struct {
 	Origin   any
 	Sequence uint64
 	Asked    cluster.NodeID
+	// Peer is the node that forwarded the call; empty if its client is connected to this one.
+	Peer cluster.NodeID
 	// Hold is until when, on the monotonic clock, the host may keep a read that has
 	// nothing to tell yet; 0 before it was first answered.
 	Hold int64

@@ -3,6 +3,7 @@ package replica
 import (
 	"slices"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
@@ -13,18 +14,28 @@ import (
 //
 //   - A write waits here if one of its keys is locked, and if a call before it waits for the same key.
 //     The order of writes of a key stays, and nobody is overtaken for ever.
+//   - A pipelined write waits if an earlier write from the same source does, so a connection's writes stay in order.
 //   - Behind an entry that may lock keys comes no other before that is applied: only then is it known.
 //   - With each step of such a transaction all of them try again.
 //
 // Without locks it costs a look at how many there are, for each batch.
 type parked struct {
-	writes []*Request
-	reads  []*Request
-	keys   map[string]struct{} // of the writes
-	all    bool                // one of them is about all keys
-	locks  bool                // an entry may lock keys, and is not applied yet
-	missed bool                // a call that waits for elements could not take them because of a lock
+	writes  []*Request
+	reads   []*Request
+	keys    map[string]struct{} // of the writes
+	sources map[source]struct{} // of the writes
+	all     bool                // one of them is about all keys
+	locks   bool                // an entry may lock keys, and is not applied yet
+	missed  bool                // a call that waits for elements could not take them because of a lock
 }
+
+// source is where a write came from: a client of this node, or any client of a peer.
+type source struct {
+	client *command.Client
+	peer   cluster.NodeID
+}
+
+func sourceOf(c *Request) source { return source{c.Call.Client, c.Peer} }
 
 // isSettling tells whether the next batch has to wait until it is known what is locked.
 func (r *Replica) isSettling() bool {
@@ -80,6 +91,12 @@ func (r *Replica) park(c *Request) {
 	p := &r.parked
 	p.writes, p.keys = append(p.writes, c), withKeys(p.keys, c)
 	p.all = p.all || isWide(c.Call)
+	if c.Call.Spec.Step == command.NoStep {
+		if p.sources == nil {
+			p.sources = map[source]struct{}{}
+		}
+		p.sources[sourceOf(c)] = struct{}{}
+	}
 }
 
 func withKeys(keys map[string]struct{}, c *Request) map[string]struct{} {
@@ -109,6 +126,9 @@ func (r *Replica) meetsLock(st *store.Store, c *Request, coming map[string]struc
 	case command.StepLock, command.StepDecide:
 		own = call.Args[1]
 	case command.NoStep:
+		if _, behind := p.sources[sourceOf(c)]; behind && call.Ordered {
+			return true
+		}
 	}
 	if isWide(call) {
 		return st.Documents(store.Transactions) > 0 || len(coming) > 0 || len(p.writes) > 0
@@ -159,7 +179,7 @@ func (r *Replica) returnParked() {
 		r.queue.reads = append(p.reads, r.queue.reads...)
 		r.queue.Unlock()
 	}
-	p.writes, p.reads, p.keys, p.all = nil, nil, nil, false
+	p.writes, p.reads, p.keys, p.sources, p.all = nil, nil, nil, nil, false
 }
 
 // endInHold lets the transactions end that are under way when writes are held, and none begin: so the

@@ -325,6 +325,29 @@ func (r *Replica) expireCalls(now int64) {
 	}
 }
 
+// ExtendDeadlines gives all calls that are queued, proposed or waiting for a quorum more time, in nanoseconds.
+func (r *Replica) ExtendDeadlines(by int64) {
+	extend := func(calls []*Request) {
+		for _, c := range calls {
+			if c != nil && c.Wait == nil { // a blocking command has the timeout that its client chose
+				c.Deadline += by
+			}
+		}
+	}
+	r.queue.Lock()
+	extend(r.queue.writes)
+	extend(r.queue.reads)
+	r.queue.Unlock()
+	extend(r.parked.writes)
+	extend(r.parked.reads)
+	for _, b := range slices.Concat(r.reads.asked, r.reads.waiting) {
+		extend(b.calls)
+	}
+	for _, p := range r.proposals.pending {
+		extend(p.calls)
+	}
+}
+
 // splitExpired removes and returns the calls whose deadline has passed.
 func splitExpired(calls *[]*Request, now int64) []*Request {
 	var expired []*Request

@@ -50,12 +50,20 @@ const askReadsAgain = 6
 // elsewhere since the partition was split.
 //
 // Reading the clocks is a good part of what a read costs, so it is done once: whether a key
-// has expired is told from now.
+// has expired is told from now. A brief read is validated afterwards. Any other may outlast the lease, so it is validated
+// beforehand: if the lease held at some time after the call arrived, the store has every write acknowledged before then.
 func (r *Replica) TryRead(c *command.Call, now int64) bool {
 	c.Locked = false
 	check, ok := r.lease.begin(now)
 	if !ok {
 		return false
+	}
+	if !c.Brief {
+		if monotonic, wall := readBoth(r.clock); !r.lease.held(check, monotonic, wall) {
+			return false
+		}
+		r.run(c, r.notBeforeLog(r.lease.wallMillis(now)))
+		return !c.Locked && !c.Astray
 	}
 	r.run(c, r.notBeforeLog(r.lease.wallMillis(now)))
 	if monotonic, wall := readBoth(r.clock); c.Locked || c.Astray || !r.lease.held(check, monotonic, wall) {

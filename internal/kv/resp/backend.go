@@ -10,9 +10,9 @@ type Backend interface {
 	// Submit takes calls that are not of Connection scope, and returns at
 	// once; it does not keep the slice. Each call is completed later, exactly
 	// once, on any goroutine. The calls may be of several connections. Those of
-	// one that touch the same key are all writes or all reads; the writes must be
-	// executed in their order. Between two Submits of calls of one connection all
-	// of its earlier ones have been completed.
+	// one are all writes or all reads. Its writes to one partition must be executed in
+	// order, and its Ordered reads must report Call.ReadAt. Between two Submits of calls
+	// of one connection all of its earlier ones have been completed.
 	Submit(calls []*command.Call)
 	// Info returns sections for INFO. Sections that the server has as well are
 	// put together, the server's fields first.

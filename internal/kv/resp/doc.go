@@ -11,8 +11,8 @@
 // What holds for one connection:
 //
 //   - Replies come in the order of the commands.
-//   - A command sees the effects of those before it and not of those after it,
-//     pipelined or not (see group).
+//   - Commands whose keys are in the same partition take effect in order,
+//     pipelined or not (see order.go).
 //   - Memory is bounded by what the client has really sent and is owed, and by the
 //     limits in Options; no announced length is believed.
 //

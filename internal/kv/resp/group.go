@@ -1,7 +1,6 @@
 package resp
 
 import (
-	"hash/maphash"
 	"slices"
 	"time"
 
@@ -23,19 +22,15 @@ const (
 	flushGrace = 5 * time.Millisecond
 )
 
-// group is a run of commands of one connection that may be executed at the same
-// time: no key is both read and written, and commands about all keys are alone.
-// The next group starts when all of this one are complete, so every command sees
-// what the client sent before it, and nothing of what it sent after it.
+// group is a run of commands of one connection that are submitted together; see order.go. The next group starts when
+// all commands of this one are complete.
 type group struct {
-	size    int             // calls of the connection that are in use
-	remote  []*command.Call // those for the backend
-	reads   keySet
-	writes  keySet
-	barrier bool // it has a command about all keys, or any
-	step    step // if the only remote call is one
-	alone   bool // what comes after its last command has to wait for that
-	told    bool // its client was told of subscriptions or its own changes, which has to come before later replies
+	size   int             // calls of the connection that are in use
+	remote []*command.Call // those for the backend
+	step   step            // if the only remote call is one
+	alone  bool            // what comes after its last command has to wait for that
+	told   bool            // its client was told of subscriptions or its own changes, which has to come before later replies
+	ordering
 
 	begun     bool     // it is being executed
 	held      bool     // something keeps it from that
@@ -52,19 +47,12 @@ type group struct {
 	err error
 }
 
-// keySet is a set of keys, by a hash of ten bits: that two keys are mistaken for
-// one costs a round, nothing else.
-type keySet [16]uint64
-
-func (k *keySet) add(h uint64)      { k[h>>6&15] |= 1 << (h & 63) }
-func (k *keySet) has(h uint64) bool { return k[h>>6&15]&(1<<(h&63)) != 0 }
-
 // fillGroup parses commands until the buffer, the window or the run ends. It
 // returns false when there is nothing left to do.
 func (c *conn) fillGroup() bool {
 	g := &c.group
 	clear(g.remote)
-	*g = group{remote: g.remote[:0], next: g.next, nextArgs: g.nextArgs, err: g.err}
+	*g = group{remote: g.remote[:0], ordering: ordering{newest: g.newest[:0]}, next: g.next, nextArgs: g.nextArgs, err: g.err}
 	if !c.knowUsers() {
 		return false
 	}
@@ -100,16 +88,16 @@ func (c *conn) fillGroup() bool {
 			c.answer(spec, args)
 			continue
 		}
-		spec, args = c.amongWrites(spec, args)
+		logged, loggedArgs := c.asLoggedRead(spec, args)
 		switch {
-		case spec.Scope != command.Connection && c.conflicts(spec, args),
+		case spec.Scope != command.Connection && c.conflicts(logged, loggedArgs),
 			(spec == execSpec || spec == watchSpec || spec == migrateSpec) && len(g.remote) > 0,
 			spec.Pauses(args) && g.size > 0,
 			spec.Flags&command.PubSub != 0 && c.comesAfter(spec):
 			g.next, g.nextArgs = spec, args
 			return true
 		}
-		c.admit(spec, args)
+		c.admit(logged, loggedArgs)
 	}
 	return g.size > 0
 }
@@ -157,7 +145,7 @@ func (c *conn) admit(spec *command.Spec, args [][]byte) {
 	g.size++
 	c.introduce(call)
 	g.remote = append(g.remote, call)
-	c.note(spec, args)
+	c.order(call)
 }
 
 // introduce tells the backend from whom a call is, and how the reply is wanted.
@@ -206,53 +194,6 @@ func (c *conn) endCommand(call *command.Call) {
 	}
 }
 
-// amongWrites has a quick read of a key that the group writes go with these, so that it does not wait for them.
-func (c *conn) amongWrites(spec *command.Spec, args [][]byte) (*command.Spec, [][]byte) {
-	g := &c.group
-	if spec.Flags&command.ReadOnly == 0 || len(g.remote) == 0 || g.barrier || c.tracked != nil || c.readAny || len(args) < 2 ||
-		!g.writes.has(maphash.Bytes(c.server.hashSeed, args[1])) || c.server.options.Backend.Format() < command.AmongFormat {
-		return spec, args
-	}
-	spec, args, _ = command.AmongWrites(spec, args)
-	return spec, args
-}
-
-// conflicts tells whether a command must not run together with the group so far.
-func (c *conn) conflicts(spec *command.Spec, args [][]byte) bool {
-	g := &c.group
-	if len(g.remote) == 0 {
-		return false
-	}
-	if g.barrier || c.isBarrier(spec, args) {
-		return true
-	}
-	for k := range spec.KeySpecs {
-		first, last, step := spec.KeySpecs[k].Find(args)
-		for i := first; i <= last; i += step {
-			h := maphash.Bytes(c.server.hashSeed, args[i])
-			if g.writes.has(h) && !spec.IsWrite() || g.reads.has(h) && spec.IsWrite() {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-func (c *conn) note(spec *command.Spec, args [][]byte) {
-	g := &c.group
-	g.barrier = c.isBarrier(spec, args)
-	set := &g.reads
-	if spec.IsWrite() {
-		set = &g.writes
-	}
-	for k := range spec.KeySpecs {
-		first, last, step := spec.KeySpecs[k].Find(args)
-		for i := first; i <= last; i += step {
-			set.add(maphash.Bytes(c.server.hashSeed, args[i]))
-		}
-	}
-}
-
 // begin has the group executed, and tells whether something is under way now.
 func (c *conn) begin() bool {
 	g := &c.group
@@ -292,13 +233,18 @@ func (c *conn) execute() bool {
 		}
 		c.lastCommand.Store(shown)
 	}
-	c.open.Add(int32(len(g.remote)))
-	if last.HasKeys() && last.Flags&command.Heavy == 0 {
-		c.driver.submit(g.remote)
-	} else { // it may look at a lot, and other connections need not wait for that
-		go c.server.options.Backend.Submit(slices.Clone(g.remote))
-	}
+	c.submit(g.remote)
 	return true
+}
+
+// submit gives calls to the backend.
+func (c *conn) submit(calls []*command.Call) {
+	c.open.Add(int32(len(calls)))
+	if last := calls[len(calls)-1].Spec; last.HasKeys() && last.Flags&command.Heavy == 0 {
+		c.driver.submit(calls)
+	} else { // it may look at a lot, and other connections need not wait for that
+		go c.server.options.Backend.Submit(slices.Clone(calls))
+	}
 }
 
 // collect puts the group's replies into the output, in the order of the calls, as far as
@@ -310,6 +256,9 @@ func (c *conn) collect() need {
 		if !call.IsComplete() {
 			g.late = g.collected + 1
 			return c.sendOr(needCalls) // do not keep the client waiting for what is there
+		}
+		if g.isOutOfOrder(call) {
+			return c.repeatReads(call)
 		}
 		if g.step.done != nil && call == g.remote[0] {
 			call.Spec = g.step.spec

@@ -19,6 +19,9 @@ var notByDefault = []string{"commandstats", "latencystats", "modules"}
 // needKeyspace are the sections for which the leaders are asked about their keys.
 var needKeyspace = []string{"Stats", "Keyspace", "Ringkv"}
 
+// needBackend are the sections with fields from the backend, which may have to wait for a long command.
+var needBackend = append([]string{"Memory", "Persistence"}, needKeyspace...)
+
 // infoWish is what sections a client wants.
 type infoWish struct {
 	everything, defaults bool
@@ -52,8 +55,10 @@ func info(c *conn, args [][]byte, r *command.Reply) {
 	if c.port.cluster {
 		keys = &c.server.stats.keys[1]
 	}
-	if slices.ContainsFunc(needKeyspace, wish.has) && c.answerLater(r, func(r *command.Reply) {
-		keys.refresh(c.server.options.Backend, c.port)
+	if slices.ContainsFunc(needBackend, wish.has) && c.answerLater(r, func(r *command.Reply) {
+		if slices.ContainsFunc(needKeyspace, wish.has) {
+			keys.refresh(c.server.options.Backend, c.port)
+		}
 		r.Verbatim(c.infoText(wish, keys))
 	}) {
 		return
@@ -64,7 +69,7 @@ func info(c *conn, args [][]byte, r *command.Reply) {
 // infoText is what INFO shows. Any goroutine may call it.
 func (c *conn) infoText(wish infoWish, keys *keyspace) string {
 	var b strings.Builder
-	for _, s := range c.infoSections(keys) {
+	for _, s := range c.infoSections(wish, keys) {
 		if !wish.has(s.Name) {
 			continue
 		}
@@ -81,9 +86,12 @@ func (c *conn) infoText(wish infoWish, keys *keyspace) string {
 
 // infoSections puts together what the server knows, what the backend knows, and what Redis has
 // and ringkv has not. Of a field that comes twice the first one counts.
-func (c *conn) infoSections(keys *keyspace) []InfoSection {
+func (c *conn) infoSections(wish infoWish, keys *keyspace) []InfoSection {
 	s := c.server
-	all := s.options.Backend.Info()
+	var all []InfoSection
+	if slices.ContainsFunc(needBackend, wish.has) {
+		all = s.options.Backend.Info()
+	}
 	db, ended, age := keys.infoFields()
 	all = slices.Concat([]InfoSection{
 		s.serverInfo(c), s.clientsInfo(), s.statsInfo(ended), s.replicationInfo(), cpuInfo(), {Name: "Modules"},

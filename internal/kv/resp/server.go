@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"maps"
 	"net"
 	"runtime"
@@ -29,8 +28,7 @@ type Server struct {
 	slowlog  slowlog
 	latency  latencyMonitor
 	pause    pause
-	handlers []handler    // by spec ID; nil for what the backend executes
-	hashSeed maphash.Seed // keys the hash by which connections find conflicts
+	handlers []handler // by spec ID; nil for what the backend executes
 	started  time.Time
 	runID    string
 	topology topologyReplies
@@ -68,7 +66,6 @@ func New(o Options) *Server {
 	s := &Server{
 		options:   o.withDefaults(),
 		handlers:  make([]handler, catalog.Commands.Specs()),
-		hashSeed:  maphash.MakeSeed(),
 		started:   time.Now(),
 		scripts:   scripts.NewTexts(),
 		runID:     newRunID(),

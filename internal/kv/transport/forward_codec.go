@@ -16,7 +16,8 @@ import (
 //
 //	flags  bit 0 write, bit 1 any replica may answer, bit 2 no write of the partition
 //	       is under way before it, bit 3 the reply is to have revisions, bit 4 there is a term,
-//	       bit 5 there are again and ageMs, bit 6 the reply limit follows them as a uvarint; the rest 0
+//	       bit 5 there are again and ageMs, bit 6 the reply limit follows them as a uvarint,
+//	       bit 7 a pipelined write
 //	proto  the RESP version of the reply; from bit 4 on how often the partition had been
 //	       split as far as the sender knows
 //	count  at least 1
@@ -40,7 +41,7 @@ const (
 	flagTerm    = 1 << 4
 	flagAgain   = 1 << 5
 	flagLimit   = 1 << 6
-	knownFlags  = 1<<7 - 1
+	flagOrdered = 1 << 7
 
 	statusTells = 1 << 7
 
@@ -79,6 +80,9 @@ func appendRequest(dst []byte, r *ForwardRequest) []byte {
 	}
 	if r.Revisions {
 		flags |= flagTell
+	}
+	if r.Ordered {
+		flags |= flagOrdered
 	}
 	if r.Term != 0 {
 		flags |= flagTerm
@@ -123,6 +127,7 @@ func decodeRequests(payload []byte, count int) ([]ForwardRequest, error) {
 		r.Partition = c.uvarint32()
 		flags := c.u8()
 		r.Write, r.ReadAny, r.First, r.Revisions = flags&flagWrite != 0, flags&flagReadAny != 0, flags&flagFirst != 0, flags&flagTell != 0
+		r.Ordered = flags&flagOrdered != 0
 		proto := c.u8()
 		r.Proto, r.Splits = proto&(1<<protoBits-1), int(proto>>protoBits)
 		r.TimeoutMs = c.uvarint32()
@@ -136,7 +141,7 @@ func decodeRequests(payload []byte, count int) ([]ForwardRequest, error) {
 			r.ReplyLimit = c.uvarint32()
 		}
 		n := c.uvarint()
-		if c.bad || flags&^knownFlags != 0 || n == 0 || n > uint64(len(c.b)) || n > uint64(left) {
+		if c.bad || r.Ordered && !r.Write || n == 0 || n > uint64(len(c.b)) || n > uint64(left) {
 			return nil, malformed("request %d of %d", i, count)
 		}
 		left -= int(n)

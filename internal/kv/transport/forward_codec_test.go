@@ -68,14 +68,14 @@ func TestRepliesComeOutAsTheyWentIn(t *testing.T) {
 func TestForwardPayloadsThatAreRefused(t *testing.T) {
 	request := appendRequest(nil, &ForwardRequest{ID: 1, Args: [][]byte{[]byte("PING")}})
 	reply := appendReply(nil, &ForwardReply{ID: 1, Status: ForwardOK})
-	unknownFlag := append([]byte(nil), request...)
-	unknownFlag[9] = 64
+	orderedRead := append([]byte(nil), request...)
+	orderedRead[9] = flagOrdered
 	for name, payload := range map[string][]byte{
-		"cut":           request[:len(request)-1],
-		"too long":      append(request[:len(request):len(request)], 0),
-		"no arguments":  appendRequest(nil, &ForwardRequest{ID: 1, Proto: 2}),
-		"unknown flags": unknownFlag,
-		"nothing":       nil,
+		"cut":          request[:len(request)-1],
+		"too long":     append(request[:len(request):len(request)], 0),
+		"no arguments": appendRequest(nil, &ForwardRequest{ID: 1, Proto: 2}),
+		"ordered read": orderedRead,
+		"nothing":      nil,
 	} {
 		t.Run("request "+name, func(t *testing.T) {
 			_, err := decodeRequests(payload, 1)

@@ -82,6 +82,7 @@ type ForwardRequest struct {
 	ReadAny   bool
 	First     bool   // no earlier write of the partition is still under way from the sender
 	Revisions bool   // the reply is to have them; only to builds that know format 4 of batches
+	Ordered   bool   // a write that must not overtake earlier ones from the sender; only to nodes that know batch format 5
 	Proto     uint8  // RESP version of the reply
 	Splits    int    // how often the partition was split, as far as the sender knows; up to 14
 	TimeoutMs uint32 // milliseconds that the sender is going to wait

@@ -1,0 +1,48 @@
+package command
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// briefWait is far more than it takes to apply a full batch of ordinary commands.
+const briefWait = 10 * time.Millisecond
+
+// briefLocker takes one store's read lock for goroutines that serve many clients or peers. They must not wait for a
+// command that holds the lock for seconds.
+type briefLocker struct {
+	// abandoned counts the goroutines that still wait for the lock on behalf of a caller that gave up.
+	abandoned atomic.Int32
+}
+
+// rLock locks for reading and returns true, unless that takes more than briefWait. Once one call has given up, later
+// calls fail without waiting until the lock is available again.
+func (b *briefLocker) rLock(lock *sync.RWMutex) bool {
+	if lock.TryRLock() {
+		return true
+	}
+	if b.abandoned.Load() > 0 {
+		return false
+	}
+	acquired, gaveUp := make(chan struct{}), make(chan struct{})
+	go func() {
+		lock.RLock()
+		select {
+		case acquired <- struct{}{}:
+		case <-gaveUp:
+			lock.RUnlock()
+			b.abandoned.Add(-1)
+		}
+	}()
+	timer := time.NewTimer(briefWait)
+	defer timer.Stop()
+	select {
+	case <-acquired:
+		return true
+	case <-timer.C:
+		b.abandoned.Add(1)
+		close(gaveUp)
+		return false
+	}
+}

@@ -1,0 +1,81 @@
+package node
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
+)
+
+// A long command is imitated by holding the store lock, for longer than both the election timeout and the call timeout.
+func TestALongCommandCausesNoElectionAndFailsNoCall(t *testing.T) {
+	t.Parallel()
+	for _, stalled := range []string{"leader", "followers"} {
+		t.Run(stalled, func(t *testing.T) {
+			t.Parallel()
+			seats := make([]*seat, 3)
+			for i := range seats {
+				seats[i] = seatOn(t, filepath.Join(t.TempDir(), fmt.Sprint("n", i+1)))
+				seats[i].callTimeout = DefaultCallTimeout
+				seats[i].start()
+			}
+			m := testMap(seats, 1, 3)
+			m.BatchFormat = command.LatestFormat
+			publish(t, m, seats...)
+			waitReady(t, seats...)
+			require.Eventually(t, func() bool { return seats[0].do("SET", "k", "v") == "+OK\r\n" }, patience, retryAfter)
+			for _, s := range seats {
+				require.Eventually(t, func() bool { return len(s.node.shards[0].heartbeats.since(0)) > 0 }, patience, retryAfter)
+			}
+			before := *seats[0].node.view.Load().routing.leading(0)
+
+			locked := slices.DeleteFunc(slices.Clone(seats), func(s *seat) bool { return (s.node.id == before.Leader.Node) != (stalled == "leader") })
+			for _, s := range locked {
+				s.node.replica(0).Store().Lock()
+			}
+			seats[0].node.Submit([]*command.Call{seats[0].newCall("INCR", "n")}) // a shard that applies it waits for the lock
+			require.Eventually(t, func() bool { return seats[0].node.stalls.elapsed() > 0 }, patience, retryAfter)
+			var reads, writes []*command.Call
+			for _, s := range seats {
+				read, write := s.newCall("GET", "k"), s.newCall("SET", s.name, "1")
+				s.node.Submit([]*command.Call{read, write}) // returns, as it must on an event loop
+				reads, writes = append(reads, read), append(writes, write)
+			}
+			until := seats[0].node.stalls.elapsed() + (DefaultCallTimeout + time.Second/2).Nanoseconds()
+			require.Eventually(t, func() bool { return seats[0].node.stalls.elapsed() > until }, patience, retryAfter)
+			for _, s := range locked {
+				s.node.replica(0).Store().Unlock()
+			}
+
+			for i, s := range seats {
+				require.Equal(t, bulk("v"), string(reads[i].Wait()))
+				require.Equal(t, "+OK\r\n", string(writes[i].Wait()))
+				require.Equal(t, before.Term, s.node.replica(0).Status().Term)
+			}
+		})
+	}
+}
+
+func TestAReadThatOutlastsTheLeaseIsAnswered(t *testing.T) {
+	t.Parallel()
+	seats := startSpreading(t, 3, 1, 3)
+	s := seats[slices.IndexFunc(seats, func(s *seat) bool { return s.node.id == s.node.view.Load().routing.leader(0) })]
+	r, slow := s.node.replica(0), *s.newCall("GET", "k").Spec
+	slow.Run = func(_ *command.Context, _ [][]byte, reply *command.Reply) {
+		for _, other := range seats {
+			if other != s {
+				other.stop()
+			}
+		}
+		time.Sleep(time.Duration(s.node.timing.PromiseTicks) * s.node.timing.Tick) // the longest that the lease can last
+		reply.OK()
+	}
+	c := command.NewCall(&slow, s.newCall("GET", "k").Args, 2)
+	require.Eventually(t, func() bool { return r.TryRead(c, s.node.clock.Monotonic()) }, patience, retryAfter)
+	require.Equal(t, "+OK\r\n", string(c.Out.Buf))
+}

@@ -1,0 +1,95 @@
+package resp
+
+import (
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
+)
+
+// The commands of one connection take effect in order wherever their keys are in the same partition. A pipeline is still
+// executed in groups, because waiting for each command in turn would cost a disk sync or a network round trip apiece:
+//
+//   - A group has either reads or writes, and starts when the previous group is complete.
+//   - The backend executes the writes of a group in order.
+//   - A single-key read that follows a write joins the group as a write: it is executed at its position in the log.
+//   - Reads run concurrently and almost always in order. Each reports the revision that it saw. If one saw an older state
+//     than an earlier read of the same partition, it and the reads after it are executed again.
+
+// maxLoggedReads bounds the consecutive reads that join a group of writes. More are cheaper in a group of their own.
+const maxLoggedReads = 16
+
+// ordering is the part of a group that keeps its commands in order.
+type ordering struct {
+	writes      bool // the group's calls go through the log
+	barrier     bool // it has a command that may concern any key, and therefore no other
+	loggedReads int  // since its latest write
+	// newest has the highest revision that a collected read has seen in each partition.
+	newest []command.Position
+	// repeated is the call from which reads were last executed again. It began after all earlier ones had ended.
+	repeated *command.Call
+}
+
+// asLoggedRead turns a read that follows writes into a command for the log, where that is possible.
+func (c *conn) asLoggedRead(spec *command.Spec, args [][]byte) (*command.Spec, [][]byte) {
+	o := &c.group.ordering
+	if spec.IsWrite() {
+		o.loggedReads = 0
+	}
+	tracks := c.tracked != nil && (!c.tracked.optIn || c.tracked.given)
+	if spec.Flags&command.ReadOnly == 0 || !o.writes || o.barrier || o.loggedReads >= maxLoggedReads || tracks || c.readAny {
+		return spec, args
+	}
+	o.loggedReads++
+	return command.LoggedRead(spec, args, c.server.options.Backend.Format())
+}
+
+// conflicts reports whether a command must wait for the group so far to complete.
+func (c *conn) conflicts(spec *command.Spec, args [][]byte) bool {
+	g := &c.group
+	return len(g.remote) > 0 && (g.barrier || g.writes != spec.IsWrite() || c.isBarrier(spec, args))
+}
+
+// order adds the group's newest call to its ordering.
+func (c *conn) order(call *command.Call) {
+	g := &c.group
+	g.writes, g.barrier = call.Spec.IsWrite(), c.isBarrier(call.Spec, call.Args)
+	if len(g.remote) > 1 {
+		call.Ordered = true
+		if !g.writes {
+			g.remote[0].Ordered = true // the others are compared with its revision
+		}
+	}
+}
+
+// isOutOfOrder reports whether a completed read saw an older state than an earlier read of the group.
+func (o *ordering) isOutOfOrder(call *command.Call) bool {
+	at := call.ReadAt
+	if !call.Ordered || !at.Known || call.ReadAny {
+		return false
+	}
+	for i := range o.newest {
+		if newest := &o.newest[i]; newest.Partition == at.Partition {
+			if at.Revision < newest.Revision && call != o.repeated {
+				return true
+			}
+			newest.Revision = at.Revision
+			return false
+		}
+	}
+	o.newest = append(o.newest, at)
+	return false
+}
+
+// repeatReads executes a read and the reads after it again, once all of them have ended.
+func (c *conn) repeatReads(from *command.Call) need {
+	g := &c.group
+	if c.open.Load() == 0 {
+		calls := g.remote[slices.Index(g.remote, from):]
+		for _, call := range calls {
+			call.Repeat()
+		}
+		g.repeated = from
+		c.submit(calls)
+	}
+	return c.sendOr(needCalls)
+}
