@@ -378,6 +378,11 @@ linters:
             - github.com/ringkv/ringkv/internal/controller/objects # where the operator puts what: kube alone
             - github.com/ringkv/ringkv/api
           deny: *ours
+        escape:
+          list-mode: lax
+          files: ["**/internal/escape/**"]
+          allow: [github.com/ringkv/ringkv/internal/escape]
+          deny: *ours
         units:
           list-mode: lax
           files: ["**/internal/units/**"]

@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
@@ -26,8 +27,20 @@ type identity struct {
 }
 
 func (i *identity) register(flags *pflag.FlagSet) {
-	flags.StringVar(&i.user, "user", "", "user to log in as (default: RINGKV_USER, or else the one that belongs to the cluster)")
+	flags.StringVar(&i.user, "user", "", "user to log in as for commands about keys and users (default: RINGKV_USER, or else the one that belongs to the cluster)")
 	flags.StringVar(&i.passwordFile, "password-file", "", "file with the user's password (default: RINGKV_PASSWORD, what lies beside the cluster, or a question)")
+}
+
+// noteUnusedUser says so if a command has done its work without the login that --user asked for.
+func (s *session) noteUnusedUser(cmd *cobra.Command, _ []string) {
+	if s.user == "" || s.found != nil || s.open == nil || s.inShell || strings.HasPrefix(cmd.Name(), "__") {
+		return
+	}
+	name, access := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().DisplayName()+" "), "your access to the cluster's directory"
+	if s.inKubernetes() {
+		access = "your Kubernetes permissions"
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "Note: the rules of the user %s do not limit %s, which relies on %s.\n", printable(s.user), name, access)
 }
 
 // given is what flags and environment say.

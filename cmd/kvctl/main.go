@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringkv/ringkv/internal/escape"
 	"github.com/ringkv/ringkv/internal/kvnode"
 )
 
@@ -34,7 +35,7 @@ func main() {
 	err := clearer(stopped(ctx, cmd.ExecuteContext(ctx)))
 	s.close()
 	if err != nil && !errors.Is(err, errReported) {
-		fmt.Fprintf(forPeople(os.Stderr), "%s: %v\n", s.name(), err)
+		fmt.Fprintf(escape.TextWriter(forPeople(os.Stderr)), "%s: %v\n", s.name(), err)
 	}
 	os.Exit(exitCode(err))
 }

@@ -8,7 +8,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"sigs.k8s.io/yaml"
+
+	"github.com/ringkv/ringkv/internal/escape"
 )
 
 // output is the form that a command shows things in: the value of its -o flag.
@@ -42,11 +43,14 @@ func (o *output) data(w io.Writer, value any) (bool, error) {
 	w = asIs(w)
 	switch o.form {
 	case "json":
-		encoder := json.NewEncoder(w)
+		encoder := json.NewEncoder(escape.JSONWriter(w))
 		encoder.SetIndent("", "  ")
 		return true, encoder.Encode(value)
 	case "yaml":
-		b, err := yaml.Marshal(value)
+		b, err := json.Marshal(value)
+		if err == nil {
+			b, err = escape.YAML(b)
+		}
 		if err == nil {
 			_, err = w.Write(b)
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/escape"
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/respclient"
@@ -21,6 +22,7 @@ var texts = []string{
 
 // printReply writes a reply as redis-cli does: quoted, but text as it is.
 func printReply(w io.Writer, words []string, reply *respclient.Reply) {
+	w = escape.TextWriter(w)
 	name := strings.ToUpper(strings.Join(words[:min(len(words), 2)], " "))
 	isText := slices.ContainsFunc(texts, func(text string) bool { return name == text || strings.HasPrefix(name, text+" ") })
 	if !isText || reply.Kind != respclient.Bulk || reply.Null {
@@ -69,6 +71,6 @@ func (s *session) listen(ctx context.Context, t target.Target, node string, word
 		if err != nil {
 			return err
 		}
-		reply.Format(out)
+		printReply(out, words, reply)
 	}
 }

@@ -33,6 +33,7 @@ func newCommand(s *session) *cobra.Command {
   kubectl kv -n shop ui         look at it in your browser`
 	}
 	s.register(root.PersistentFlags())
+	root.PersistentPostRun = s.noteUnusedUser
 	cobra.CheckErr(root.RegisterFlagCompletionFunc("user", s.userNames))
 	addClusterCommands(root, s)
 	addGroup(root, groupRun, "Run clusters:",

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"github.com/ringkv/ringkv/internal/escape"
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/respclient"
@@ -58,7 +59,7 @@ func runShell(cmd *cobra.Command, s *session) error {
 		Prompt:  "ringkv> ",
 		History: historyFile(),
 		Secret:  hasPassword,
-		Err:     forPeople(errOut),
+		Err:     escape.TextWriter(forPeople(errOut)),
 	}
 	if f, ok := in.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
 		s.talking = true

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringkv/ringkv/internal/escape"
 	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/internal/target"
@@ -29,14 +30,14 @@ func newUserCommand(s *session) *cobra.Command {
 		Short: "Say who may use the cluster, and for what",
 		Long: `Say who may use the cluster, and for what. A change is in force on all nodes when the command returns.
 
-Rules are those of Redis' ACL SETUSER: ~cart:* allows keys that begin with cart:, %R~price:* only to read them, +@read and -flushall allow and forbid commands. Put them in quotes.
+Rules are those of Redis' ACL SETUSER: ~cart:* allows keys that begin with cart:, %R~price:* only to read them, +@read and -flushall allow and forbid commands. Put them in quotes, and write -- before a rule such as -flushall.
 
 The first password of the user default closes the cluster: from then on everybody has to log in.`,
-		Example: `  kvctl user add shop '~cart:*' +@read +@write +@connection
+		Example: `  kvctl user add shop '~cart:*' +@read +@write +@connection -@dangerous
   kvctl user list`,
 	}
-	cmd.AddCommand(newUserListCommand(s), newUserAddCommand(s), newUserSetCommand(s), newUserDeleteCommand(s),
-		newUserRotateCommand(s), newUserTokenCommand(s), newUserKickCommand(s))
+	cmd.AddCommand(newUserListCommand(s), takeCategoryRules(newUserAddCommand(s)), takeCategoryRules(newUserSetCommand(s)),
+		newUserDeleteCommand(s), newUserRotateCommand(s), newUserTokenCommand(s), newUserKickCommand(s))
 	return cmd
 }
 
@@ -143,7 +144,7 @@ func newUserAddCommand(s *session) *cobra.Command {
 
 The password alone goes to the standard output, so a script can keep it: kvctl user add shop >password`,
 		Example: `  kvctl user add shop
-  kvctl user add reports '%R~*' +@read +@connection`,
+  kvctl user add reports '%R~*' +@read +@connection -@admin`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
 			name, rules := args[0], args[1:]
@@ -162,6 +163,7 @@ The password alone goes to the standard output, so a script can keep it: kvctl u
 			if _, err := s.acl(cmd.Context(), t, slices.Concat([]string{"ACL", "SETUSER", name, "reset", "on", ">" + password}, rules)...); err != nil {
 				return err
 			}
+			warnOfAdminRights(cmd.ErrOrStderr(), s.program(cmd), name, rules)
 			handOut(cmd, "The password of "+printable(name), password)
 			return nil
 		}),
@@ -182,6 +184,9 @@ func newUserSetCommand(s *session) *cobra.Command {
 				return err
 			}
 			_, err := s.acl(cmd.Context(), t, append([]string{"ACL", "SETUSER"}, args...)...)
+			if err == nil {
+				warnOfAdminRights(cmd.ErrOrStderr(), s.program(cmd), args[0], args[1:])
+			}
 			return err
 		}),
 	}
@@ -392,10 +397,10 @@ Other words after acl go to the cluster as Redis' command ACL: kvctl acl whoami`
 			return err
 		}
 		if !strings.EqualFold(args[0], "dryrun") {
-			reply.Format(cmd.OutOrStdout())
+			printReply(cmd.OutOrStdout(), args, reply)
 			return nil
 		}
-		if fmt.Fprintf(cmd.OutOrStdout(), "%s\n", reply.Text); string(reply.Text) != "OK" {
+		if fmt.Fprintln(cmd.OutOrStdout(), escape.Text(string(reply.Text))); string(reply.Text) != "OK" {
 			return errReported
 		}
 		return nil

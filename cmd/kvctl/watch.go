@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
+	"github.com/ringkv/ringkv/internal/escape"
 	"github.com/ringkv/ringkv/internal/target"
 )
 
@@ -77,7 +78,7 @@ func watchCluster(ctx context.Context, w io.Writer, t target.Target, form string
 	if err != nil {
 		return err
 	}
-	encoder := json.NewEncoder(asIs(w))
+	encoder := json.NewEncoder(escape.JSONWriter(asIs(w)))
 	for {
 		select {
 		case <-ctx.Done():

@@ -17,6 +17,7 @@ import (
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
+	"github.com/ringkv/ringkv/internal/escape"
 	"github.com/ringkv/ringkv/internal/kv/rpc"
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/internal/target"
@@ -79,7 +80,7 @@ func (f *keyWatchFlags) request(args []string) (*kvv1.WatchRequest, error) {
 // watchKeys prints the changes until ctx ends, and how to go on after that.
 func watchKeys(ctx context.Context, cmd *cobra.Command, s *session, t target.Target, r *kvv1.WatchRequest, form string) error {
 	out, errOut, begun := cmd.OutOrStdout(), cmd.ErrOrStderr(), false
-	encoder := json.NewEncoder(out)
+	encoder := json.NewEncoder(escape.JSONWriter(out))
 	w := &keyWatch{target: t, request: r, login: func(ctx context.Context) (respclient.Login, error) { return s.login(ctx, t) }}
 	w.trouble = func(err error) { fmt.Fprintf(errOut, "the connection broke (%v): trying another node\n", err) }
 	w.print = func(m *kvv1.WatchResponse) error {

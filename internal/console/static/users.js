@@ -130,7 +130,7 @@ function editRules(u, act) {
 /** What somebody may do, as rules. @type {Record<string, {title: string, keys: string, rules: string[]}>} */
 const rights = {
   write: { title: "read and write", keys: "~", rules: ["&*", "+@all", "-@admin"] },
-  read: { title: "only read", keys: "%R~", rules: ["+@read", "+@connection"] },
+  read: { title: "only read", keys: "%R~", rules: ["+@read", "+@connection", "-@admin"] },
 };
 
 /** A form that adds a user, or writes the command for it. @param {Act} act */
