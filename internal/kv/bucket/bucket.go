@@ -5,6 +5,7 @@ package bucket
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"time"
 )
@@ -17,6 +18,10 @@ var (
 	ErrNoBucket = errors.New("no such bucket")
 	ErrRefused  = errors.New("access was refused")
 	ErrFull     = errors.New("the place is full")
+	// ErrWrongRegion means that the bucket is in another region than the options say.
+	ErrWrongRegion = errors.New("wrong region")
+	// ErrKMS is an ErrRefused that is about the encryption key, not about the bucket.
+	ErrKMS = fmt.Errorf("%w for the KMS key", ErrRefused)
 )
 
 // Object is what is known about one.

@@ -51,7 +51,7 @@ func Open(o Options) (Bucket, error) {
 	if u.Scheme == "file" {
 		return openFolder(u.Host, folder, o)
 	}
-	return openS3(u.Host, strings.TrimPrefix(folder, "/"), o)
+	return openS3(u.Host, strings.TrimPrefix(folder, "/"), o, newTransport())
 }
 
 const howToWrite = "write s3://BUCKET/FOLDER, with the address of the store as endpoint unless it is AWS, or file:///FOLDER"

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"net/url"
 	"os"
 	"strings"
@@ -18,22 +19,20 @@ import (
 const (
 	// An object up to this size goes with one request.
 	smallObject = 4 << 20
-	// A larger one goes in parts, of which there may be 10,000. The library holds one in memory.
-	partSize = 16 << 20
 	// How often a request is tried, with pauses that grow to a second.
 	tries = 5
 )
 
 // s3 is a bucket of an S3-compatible store, or a folder in one.
 type s3 struct {
-	client *minio.Core
-	bucket string
-	folder string // empty, or with a slash at its end
-	place  string // for people
-	seal   encrypt.ServerSide
+	regional regionalClient
+	bucket   string
+	folder   string // empty, or with a slash at its end
+	place    string // for people
+	seal     encrypt.ServerSide
 }
 
-func openS3(bucket, folder string, o Options) (Bucket, error) {
+func openS3(bucket, folder string, o Options, transport *http.Transport) (Bucket, error) {
 	if err := s3utils.CheckValidBucketNameStrict(bucket); err != nil {
 		return nil, fmt.Errorf("%q has no name of a bucket (%w): write s3://BUCKET/FOLDER", o.URL, err)
 	}
@@ -62,18 +61,17 @@ func openS3(bucket, folder string, o Options) (Bucket, error) {
 	region := o.Region
 	if region == "" && o.Endpoint == "" {
 		region = os.Getenv("AWS_REGION")
+		s.regional.guessed.Store(region != "")
 	}
-	client, err := minio.NewCore(host, &minio.Options{
-		Creds:      credentialsOf(o.Credentials),
-		Secure:     secure,
-		Region:     region,
-		Transport:  newTransport(o.Credentials),
-		MaxRetries: tries,
-	})
+	creds, trusting := credentialsOf(o.Credentials), withAuthority(transport, o.Credentials)
+	s.regional.connect = func(region string) (*minio.Core, error) {
+		return minio.NewCore(host, &minio.Options{Creds: creds, Secure: secure, Region: region, Transport: trusting, MaxRetries: tries})
+	}
+	client, err := s.regional.connect(region)
 	if err != nil {
 		return nil, fmt.Errorf("endpoint of the backups: %w", err)
 	}
-	s.client = client
+	s.regional.current.Store(client)
 	return s, nil
 }
 
@@ -90,7 +88,7 @@ func (s *s3) String() string { return s.place }
 
 func (s *s3) options() minio.PutObjectOptions {
 	// MD5 is the only checksum that all stores know.
-	return minio.PutObjectOptions{ServerSideEncryption: s.seal, SendContentMd5: true, PartSize: partSize, NumThreads: 1}
+	return minio.PutObjectOptions{ServerSideEncryption: s.seal, SendContentMd5: true, DisableMultipart: true}
 }
 
 func (s *s3) Put(ctx context.Context, name string, body io.Reader) error {
@@ -105,7 +103,7 @@ func (s *s3) Put(ctx context.Context, name string, body io.Reader) error {
 	case isSmall:
 		err = s.put(ctx, name, first.Bytes(), s.options())
 	case err == nil:
-		_, err = s.client.Client.PutObject(ctx, s.bucket, s.folder+name, io.MultiReader(&first, source), -1, s.options())
+		err = s.putInParts(ctx, name, io.MultiReader(&first, source))
 	}
 	if source.err != nil {
 		return source.err
@@ -156,7 +154,7 @@ func (s *s3) Create(ctx context.Context, name string, body []byte) error {
 }
 
 func (s *s3) put(ctx context.Context, name string, body []byte, options minio.PutObjectOptions) error {
-	_, err := s.client.Client.PutObject(ctx, s.bucket, s.folder+name, bytes.NewReader(body), int64(len(body)), options)
+	_, err := s.client(ctx).Client.PutObject(ctx, s.bucket, s.folder+name, bytes.NewReader(body), int64(len(body)), options)
 	return err
 }
 
@@ -194,7 +192,7 @@ func (s *s3) Folders(ctx context.Context, prefix string) ([]string, error) {
 }
 
 func (s *s3) list(ctx context.Context, prefix string, recursive bool, each func(minio.ObjectInfo) error) error {
-	for o := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.folder + prefix, Recursive: recursive}) {
+	for o := range s.client(ctx).ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.folder + prefix, Recursive: recursive}) {
 		if o.Err != nil {
 			return s.explain("", o.Err)
 		}
@@ -209,7 +207,7 @@ func (s *s3) Delete(ctx context.Context, name string) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	err := s.explain(name, s.client.RemoveObject(ctx, s.bucket, s.folder+name, minio.RemoveObjectOptions{}))
+	err := s.explain(name, s.client(ctx).RemoveObject(ctx, s.bucket, s.folder+name, minio.RemoveObjectOptions{}))
 	if errors.Is(err, ErrNotFound) {
 		return nil
 	}

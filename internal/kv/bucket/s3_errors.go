@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/minio/minio-go/v7"
 )
@@ -16,7 +17,7 @@ var kinds = map[string]error{
 	"AccessDenied":                 ErrRefused,
 	"AccountProblem":               ErrRefused,
 	"AllAccessDisabled":            ErrRefused,
-	"AuthorizationHeaderMalformed": ErrRefused,
+	"AuthorizationHeaderMalformed": ErrRefused, // unless it is about the region
 	"ExpiredToken":                 ErrRefused,
 	"InvalidAccessKeyId":           ErrRefused,
 	"InvalidToken":                 ErrRefused,
@@ -35,24 +36,54 @@ func (s *s3) explain(name string, err error) error {
 		return nil
 	}
 	r := minio.ToErrorResponse(err)
-	kind := kinds[r.Code]
-	if kind == nil && r.StatusCode == http.StatusInsufficientStorage {
-		kind = ErrFull
-	}
-	switch {
+	switch kind := kindOf(r); {
 	case kind == nil:
 		return fmt.Errorf("%s: %w", s, err)
 	case errors.Is(kind, ErrNotFound):
 		return fmt.Errorf("%s: %w: %s", s, kind, name)
 	case errors.Is(kind, ErrRefused):
-		return fmt.Errorf("%s: %w: %s, %s", s, kind, r.Code, s.who())
+		return fmt.Errorf("%s: %w: %s, %s", s, kind, quote(r), s.who())
+	case errors.Is(kind, ErrWrongRegion) && r.Region != "":
+		return fmt.Errorf("%s: %w, the bucket is in %s: %s", s, kind, r.Region, quote(r))
+	default:
+		return fmt.Errorf("%s: %w: %s", s, kind, quote(r))
 	}
-	return fmt.Errorf("%s: %w", s, kind)
+}
+
+func kindOf(r minio.ErrorResponse) error {
+	switch kind := kinds[r.Code]; {
+	case isWrongRegion(r):
+		return ErrWrongRegion
+	case strings.HasPrefix(r.Code, "KMS.") && r.Code != "KMS.ThrottlingException", errors.Is(kind, ErrRefused) && strings.Contains(r.Message, "kms:"):
+		return ErrKMS
+	case kind == nil && r.StatusCode == http.StatusInsufficientStorage:
+		return ErrFull
+	default:
+		return kind
+	}
+}
+
+func isWrongRegion(r minio.ErrorResponse) bool {
+	switch r.Code {
+	case "PermanentRedirect", "InvalidRegion", "IllegalLocationConstraintException":
+		return true
+	case "AuthorizationHeaderMalformed":
+		return r.Region != "" || strings.Contains(r.Message, "region")
+	}
+	return false
+}
+
+// quote returns the store's error code and message.
+func quote(r minio.ErrorResponse) string {
+	if r.Message == "" {
+		return r.Code
+	}
+	return fmt.Sprintf("%s %.500q", r.Code, r.Message)
 }
 
 // who names the key that was used, never the secret.
 func (s *s3) who() string {
-	v, err := s.client.GetCreds()
+	v, err := s.regional.current.Load().GetCreds()
 	if err != nil || v.AccessKeyID == "" {
 		return "no credentials were found"
 	}

@@ -14,7 +14,7 @@ func (s *s3) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	if err := checkName(name); err != nil {
 		return nil, err
 	}
-	body, info, _, err := s.client.GetObject(ctx, s.bucket, s.folder+name, minio.GetObjectOptions{})
+	body, info, _, err := s.client(ctx).GetObject(ctx, s.bucket, s.folder+name, minio.GetObjectOptions{})
 	if err != nil {
 		return nil, s.explain(name, err)
 	}
@@ -64,7 +64,7 @@ func (d *download) resume(broken error) error {
 	if err := errors.Join(options.SetRange(d.offset, d.size-1), options.SetMatchETag(d.etag)); err != nil {
 		return fmt.Errorf("%s: %s: %w", d.s, d.name, err)
 	}
-	body, _, _, err := d.s.client.GetObject(d.ctx, d.s.bucket, d.s.folder+d.name, options)
+	body, _, _, err := d.s.client(d.ctx).GetObject(d.ctx, d.s.bucket, d.s.folder+d.name, options)
 	if err != nil {
 		return d.s.explain(d.name, err)
 	}

@@ -1,6 +1,7 @@
 package bucket
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -11,6 +12,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 )
 
@@ -21,23 +23,16 @@ const (
 	silence = 2 * time.Minute
 )
 
-// newTransport returns how a store is reached: as the environment says (HTTPS_PROXY), and with the
-// authority in the folder of credentials, if there is one.
-func newTransport(credentials string) *http.Transport {
-	t := &http.Transport{
+// newTransport returns a transport that honors HTTPS_PROXY.
+func newTransport() *http.Transport {
+	return &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
 		DialContext:         dial,
 		TLSHandshakeTimeout: connectTimeout,
-		MaxIdleConnsPerHost: 8,
+		MaxIdleConnsPerHost: 32,
 		IdleConnTimeout:     time.Minute,
 		DisableCompression:  true, // what is stored packed is wanted packed
 	}
-	if credentials != "" {
-		t.DialTLSContext = func(ctx context.Context, network, address string) (net.Conn, error) {
-			return dialTLS(ctx, network, address, filepath.Join(credentials, "ca.crt"))
-		}
-	}
-	return t
 }
 
 func dial(ctx context.Context, network, address string) (net.Conn, error) {
@@ -67,35 +62,56 @@ func move(a *attentive, by func([]byte) (int, error), p []byte) (int, error) {
 	return by(p)
 }
 
-// dialTLS trusts the authority in a file besides those of the system. The file is read each time,
-// since it may be renewed.
-func dialTLS(ctx context.Context, network, address, authority string) (net.Conn, error) {
-	config := &tls.Config{MinVersion: tls.VersionTLS12}
-	var err error
-	if config.ServerName, _, err = net.SplitHostPort(address); err != nil {
+// withAuthority returns a transport that also trusts ca.crt in the directory of credentials, if there is one.
+func withAuthority(base *http.Transport, credentials string) http.RoundTripper {
+	if credentials == "" {
+		return base
+	}
+	return &authorityTransport{base: base, file: filepath.Join(credentials, "ca.crt"), current: base}
+}
+
+// authorityTransport trusts the certificates in a file besides the public roots. It reads the file for each request, because the
+// file may be renewed.
+type authorityTransport struct {
+	base *http.Transport
+	file string
+
+	mu      sync.Mutex
+	pem     []byte          // guarded by mu
+	current *http.Transport // trusts pem; guarded by mu
+}
+
+// RoundTrip implements http.RoundTripper.
+func (a *authorityTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	t, err := a.transport()
+	if err != nil {
+		if r.Body != nil {
+			_ = r.Body.Close()
+		}
 		return nil, err
 	}
-	pem, err := os.ReadFile(authority)
+	return t.RoundTrip(r)
+}
+
+func (a *authorityTransport) transport() (*http.Transport, error) {
+	pem, err := os.ReadFile(a.file)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	if len(pem) > 0 {
-		if config.RootCAs, err = x509.SystemCertPool(); err != nil {
-			return nil, err
-		}
-		if !config.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("%s has no certificate in PEM form", authority)
-		}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if bytes.Equal(pem, a.pem) {
+		return a.current, nil
 	}
-	conn, err := dial(ctx, network, address)
+	roots, err := x509.SystemCertPool()
 	if err != nil {
 		return nil, err
 	}
-	secure := tls.Client(conn, config)
-	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
-	defer cancel()
-	if err := secure.HandshakeContext(ctx); err != nil {
-		return nil, errors.Join(err, conn.Close())
+	if len(pem) > 0 && !roots.AppendCertsFromPEM(pem) {
+		return nil, fmt.Errorf("%s has no certificate in PEM form", a.file)
 	}
-	return secure, nil
+	a.current.CloseIdleConnections()
+	a.pem, a.current = pem, a.base.Clone()
+	a.current.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
+	return a.current, nil
 }

@@ -32,7 +32,7 @@ type Server struct {
 	// Before is asked before each request, if it is not nil. It answers itself if it returns true.
 	Before func(w http.ResponseWriter, r *http.Request) bool
 
-	handler http.Handler
+	handler, unsigned http.Handler
 }
 
 // New starts a server that ends with the test.
@@ -40,16 +40,23 @@ func New(t testing.TB) *Server {
 	store := backend{s3mem.New()}
 	require.NoError(t, store.CreateBucket(t.Context(), "backups"))
 	s := &Server{handler: gofakes3.New(store, gofakes3.WithV4Auth(map[string]string{AccessKeyID: SecretAccessKey})).Server()}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if s.Before == nil || !s.Before(w, r) {
-			s.handler.ServeHTTP(w, r)
-		}
-	}))
+	s.unsigned = gofakes3.New(store).Server()
+	server := httptest.NewServer(s)
 	t.Cleanup(server.Close)
 	s.Options = bucket.Options{URL: "s3://backups", Endpoint: server.URL, Credentials: t.TempDir()}
 	WriteKeys(t, s.Options.Credentials, SecretAccessKey)
 	return s
 }
+
+// ServeHTTP implements http.Handler, so that a test can offer the store at another address, or with TLS.
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if s.Before == nil || !s.Before(w, r) {
+		s.handler.ServeHTTP(w, r)
+	}
+}
+
+// ServeUnsigned serves a request without checking its signature.
+func (s *Server) ServeUnsigned(w http.ResponseWriter, r *http.Request) { s.unsigned.ServeHTTP(w, r) }
 
 // backend takes an empty delimiter for none, as S3 does.
 type backend struct{ *s3mem.Backend }

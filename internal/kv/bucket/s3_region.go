@@ -1,0 +1,39 @@
+package bucket
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/minio/minio-go/v7"
+)
+
+// regionalClient is the client for the region of a bucket. AWS_REGION is only a first guess: it names the region of the pod, and
+// after a disaster the bucket is likely to be in another one.
+type regionalClient struct {
+	current atomic.Pointer[minio.Core]
+	guessed atomic.Bool // the store has not confirmed the region yet
+	connect func(region string) (*minio.Core, error)
+}
+
+// client returns the client. If its region is a guess, it first asks the store.
+func (s *s3) client(ctx context.Context) *minio.Core {
+	c := &s.regional
+	if !c.guessed.Load() {
+		return c.current.Load()
+	}
+	var err error
+	for o := range c.current.Load().ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.folder, MaxKeys: 1}) {
+		err = o.Err
+		break
+	}
+	answer := minio.ToErrorResponse(err)
+	if isWrongRegion(answer) && answer.Region != "" {
+		if moved, err := c.connect(answer.Region); err == nil {
+			c.current.Store(moved)
+		}
+	}
+	if err == nil && ctx.Err() == nil || isWrongRegion(answer) {
+		c.guessed.Store(false)
+	}
+	return c.current.Load()
+}
