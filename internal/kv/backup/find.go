@@ -11,14 +11,17 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Find returns the backup that fits a wish, among those of all clusters in the place. If there is
-// none, or it cannot be restored, the error is a *cluster.BackupProblem that says what can.
+// Find returns the backup that fits a wish. If there is none, or it cannot be restored, the error is a *cluster.BackupProblem
+// that says what can be. The manifest is nil if the answer is FoundBackup.None.
 func Find(ctx context.Context, b bucket.Bucket, wish cluster.RestoreWish) (*cluster.FoundBackup, *Manifest, error) {
-	backups, err := all(ctx, b)
+	inventories, err := selectClusters(ctx, b, wish)
 	if err != nil {
 		return nil, nil, err
 	}
-	found, err := choose(b.String(), backups, wish)
+	if len(inventories) == 0 && wish.IfExists {
+		return &cluster.FoundBackup{None: true}, nil, nil
+	}
+	found, err := search(ctx, b, inventories, wish)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -40,30 +43,36 @@ func Find(ctx context.Context, b bucket.Bucket, wish cluster.RestoreWish) (*clus
 	if wish.ShiftExpiry {
 		restore.ShiftExpiry = time.Now().UnixMilli() - int64(moment)
 	}
-	return &cluster.FoundBackup{Restore: restore, Backup: *found}, m, nil
+	return &cluster.FoundBackup{Restore: restore, Backup: *found, Spec: m.Spec}, m, nil
 }
 
-// all returns the backups of all clusters, the newest first.
-func all(ctx context.Context, b bucket.Bucket) ([]cluster.Backup, error) {
-	clusters, err := b.Folders(ctx, "")
-	if err != nil {
-		return nil, err
-	}
-	var backups []cluster.Backup
-	for _, id := range clusters {
-		of, err := List(ctx, b, id)
-		if err != nil {
-			return nil, err
+// search chooses among the backups of some clusters. It reads only the likely candidates, and all backups only if none fits.
+func search(ctx context.Context, b bucket.Bucket, inventories []*inventory, wish cluster.RestoreWish) (found *cluster.Backup, err error) {
+	for _, read := range []func(*inventory, context.Context, cluster.RestoreWish) ([]described, error){
+		(*inventory).candidates, (*inventory).everything,
+	} {
+		var backups []cluster.Backup
+		for _, v := range inventories {
+			some, err := read(v, ctx, wish)
+			if err != nil {
+				return nil, err
+			}
+			backups = append(backups, backupsOf(some)...)
 		}
-		backups = append(backups, of...)
+		slices.SortStableFunc(backups, newestFirst)
+		if found, err = choose(b.String(), backups, wish); err == nil {
+			break
+		}
 	}
-	slices.SortStableFunc(backups, newestFirst)
-	return backups, nil
+	return found, err
 }
+
+// namesBackup reports whether a wish asks for a backup by name.
+func namesBackup(wish cluster.RestoreWish) bool { return wish.Backup != "" && wish.Backup != latest }
 
 // choose returns the backup that a wish is for. Unless it names one, damaged ones are passed over.
 func choose(place string, backups []cluster.Backup, wish cluster.RestoreWish) (*cluster.Backup, error) {
-	if wish.Backup != "" && wish.Backup != "latest" {
+	if namesBackup(wish) {
 		return chooseNamed(place, backups, wish)
 	}
 	whole := slices.DeleteFunc(slices.Clone(backups), func(b cluster.Backup) bool { return b.Incomplete || b.Damage != "" })

@@ -51,10 +51,11 @@ type Options struct {
 // successor begins that backup again. Two that are in office for a moment do no harm: each writes
 // its states into a folder of its own, and the manifest can be created only once.
 type Keeper struct {
-	o      Options
-	cutter Cutter
-	wake   chan struct{} // there is something to do
-	counts counts
+	o        Options
+	cutter   Cutter
+	wake     chan struct{} // there is something to do
+	counts   counts
+	searches searches
 
 	mu      sync.Mutex
 	remotes map[cluster.NodeID]dialed // guarded by mu
@@ -111,10 +112,15 @@ func (k *Keeper) wakeUp() {
 	}
 }
 
+// backsUp reports whether a cluster is expected to have backups. m may be nil.
+func backsUp(m *cluster.Map) bool {
+	return m != nil && m.Settings.Backups.Place.URL != "" && (m.Restore == nil || m.Restore.Finished)
+}
+
 // inOffice returns the office if this node is to keep the backups and there is a place for them.
 func (k *Keeper) inOffice() *office {
 	m, keeper := k.o.Host.Cluster()
-	if m == nil || keeper != k.o.Host.ID() || m.Settings.Backups.Place.URL == "" || m.Restore != nil && !m.Restore.Finished {
+	if !backsUp(m) || keeper != k.o.Host.ID() {
 		k.leave()
 		return nil
 	}

@@ -77,17 +77,36 @@ func (k *Keeper) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error 
 	return err
 }
 
-// FindBackup implements cluster.BackupAdmin. Every node can do it.
+// FindBackup implements cluster.BackupAdmin. Every node can do it. If ctx ends first, the search continues for the next call.
 func (k *Keeper) FindBackup(ctx context.Context, r cluster.RestoreWish) (*cluster.FoundBackup, error) {
-	place, err := k.o.OpenRestore(r.Place)
+	return k.searches.wait(ctx, r, func(ctx context.Context) (*cluster.FoundBackup, error) {
+		place, err := k.o.OpenRestore(r.Place)
+		if err != nil {
+			return nil, ProblemOf(err)
+		}
+		found, _, err := Find(ctx, place, r)
+		if err != nil {
+			return nil, ProblemOf(err)
+		}
+		return found, nil
+	})
+}
+
+// ListLocation implements cluster.BackupLister.
+func (k *Keeper) ListLocation(ctx context.Context, r cluster.ListLocation) (*cluster.BackupLocation, error) {
+	open := k.o.OpenBackups
+	if r.ForRestore {
+		open = k.o.OpenRestore
+	}
+	place, err := open(r.Place)
 	if err != nil {
 		return nil, ProblemOf(err)
 	}
-	found, _, err := Find(ctx, place, r)
+	sources, err := Sources(ctx, place, "")
 	if err != nil {
 		return nil, ProblemOf(err)
 	}
-	return found, nil
+	return &cluster.BackupLocation{Clusters: sources}, nil
 }
 
 // InOffice is the keeper for other nodes: it answers with cluster.ErrNotLeader if it is not in office.

@@ -34,6 +34,8 @@ var (
 		"Bytes that all backups take in their place. Only the node that looks after the backups has it.", nil, nil)
 	descRunning = prometheus.NewDesc("ringkv_backup_running",
 		"1 while a backup is being made. Only the node that looks after the backups has it.", nil, nil)
+	descEnabled = prometheus.NewDesc("ringkv_backups_enabled",
+		"1 if the cluster has a backup location, whether or not it can be read. Every node has it.", nil, nil)
 	descFailures = prometheus.NewDesc("ringkv_backup_failures_total",
 		"How often work with backups failed on this node, by reason.", []string{"reason"}, nil)
 )
@@ -45,7 +47,7 @@ type collector struct{ k *Keeper }
 
 // Describe implements prometheus.Collector.
 func (c collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descRestorable, descVerified, descWhole, descStored, descRunning, descFailures} {
+	for _, d := range []*prometheus.Desc{descRestorable, descVerified, descWhole, descStored, descRunning, descEnabled, descFailures} {
 		ch <- d
 	}
 }
@@ -57,6 +59,11 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(descFailures, prometheus.CounterValue, n, string(reason))
 	}
 	c.k.counts.mu.Unlock()
+	enabled := 0.0
+	if m, _ := c.k.o.Host.Cluster(); backsUp(m) {
+		enabled = 1
+	}
+	ch <- prometheus.MustNewConstMetric(descEnabled, prometheus.GaugeValue, enabled)
 	c.k.mu.Lock()
 	o := c.k.office
 	c.k.mu.Unlock()

@@ -16,10 +16,12 @@ import (
 const (
 	// lookEvery is how often the place is read although nothing has changed from here.
 	lookEvery = time.Minute
-	// lookTimeout bounds that.
+	// lookTimeout is how long a listing of the backups may make no progress. It also bounds the look at the archived log.
 	lookTimeout = 30 * time.Second
-	// tidyTimeout bounds what is deleted after a look.
-	tidyTimeout = 5 * time.Minute
+	// expiryTimeout bounds the deletion of expired backups after a look.
+	expiryTimeout = 5 * time.Minute
+	// othersEvery is how often the other clusters in the location are listed, and othersTimeout bounds that.
+	othersEvery, othersTimeout = time.Hour, 15 * time.Second
 	// tidyEvery is how often the archived log is tidied.
 	tidyEvery = 20 * time.Minute
 	// behind is by how much the archived log may be late before somebody has to know.
@@ -46,25 +48,31 @@ type office struct {
 	lookedOnce chan struct{} // closed after the first look at the place
 	looking    sync.Mutex    // held while the place is read
 	shelf      *Shelf        // guarded by looking
-	tidied     time.Time     // when the archived log was last tidied; guarded by looking
+	nextOthers time.Time     // when the other clusters are listed again; guarded by looking
+	restored   bool          // the cluster started with a backup
 
-	mu       sync.Mutex // guards the rest
-	settings cluster.Backups
-	backups  []cluster.Backup // in the place, the newest first
-	looked   time.Time        // when that was so; zero: nobody has looked yet
-	nextLook time.Time
-	needed   bool                   // a backup, whatever the schedule says: the archived log has to begin with one
-	unread   *cluster.BackupProblem // why the last look came to nothing
-	running  *cluster.BackupProgress
-	failed   *cluster.BackupProblem // why the last work with a backup came to nothing
-	retry    time.Time              // nothing is begun by itself before that
-	pause    time.Duration          // that was until then
+	mu        sync.Mutex // guards the rest
+	settings  cluster.Backups
+	backups   []cluster.Backup // in the place, the newest first
+	looked    time.Time        // when that was so; zero: nobody has looked yet
+	nextLook  time.Time
+	needed    bool                   // a backup, whatever the schedule says: the archived log has to begin with one
+	unread    *cluster.BackupProblem // why the last look came to nothing
+	logUnread *cluster.BackupProblem // why the last look could not read the archived log
+	others    []cluster.BackupSource // the other clusters in the location
+	tidying   bool                   // the archived log is being tidied
+	tidied    time.Time              // when that last started
+	running   *cluster.BackupProgress
+	failed    *cluster.BackupProblem // why the last work with a backup came to nothing
+	retry     time.Time              // nothing is begun by itself before that
+	pause     time.Duration          // that was until then
 
 	tasks sync.WaitGroup // the work with a backup
 }
 
 func newOffice(k *Keeper, m *cluster.Map) *office {
 	o := &office{k: k, clusterID: m.ClusterID, since: time.Now(), settings: m.Settings.Backups, lookedOnce: make(chan struct{})}
+	o.restored = m.Restore != nil
 	o.ctx, o.end = context.WithCancel(context.Background())
 	return o
 }
@@ -89,14 +97,12 @@ func (o *office) work(ctx context.Context) {
 	due := !time.Now().Before(o.nextLook)
 	o.mu.Unlock()
 	if due {
-		ctx, cancel := context.WithTimeout(ctx, tidyTimeout)
-		defer cancel()
 		first := o.isFirstLook()
 		if o.look(ctx) != nil {
 			return
 		}
 		o.removeExpired(ctx)
-		o.tidyLog(ctx)
+		o.tidyLog()
 		if first {
 			o.takeUp(ctx)
 		}
@@ -120,14 +126,18 @@ func (o *office) look(ctx context.Context) error {
 	if o.isFirstLook() {
 		defer close(o.lookedOnce)
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
-	defer cancel()
-	backups, err := o.list(ctx)
+	all, err := o.list(ctx)
+	var logErr error
+	if err == nil {
+		logErr = o.followLog(ctx, all)
+		o.listOthers(ctx)
+	}
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return ctx.Err() // the caller has gone
+	}
+	backups := backupsOf(all)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if errors.Is(ctx.Err(), context.Canceled) {
-		return ctx.Err() // nobody wants to know any more
-	}
 	if err != nil {
 		problem := ProblemOf(err)
 		if o.unread == nil || o.unread.Reason != problem.Reason {
@@ -137,6 +147,13 @@ func (o *office) look(ctx context.Context) error {
 		o.unread, o.nextLook = problem, time.Now().Add(firstRetry)
 		return problem
 	}
+	if o.logUnread = nil; logErr != nil {
+		o.logUnread = &cluster.BackupProblem{
+			Reason: cluster.BackupLogBehind, Message: "the archived log cannot be read: " + ProblemOf(logErr).Message,
+		}
+		o.k.counts.fail(cluster.BackupLogBehind)
+		keepRestorableTo(backups, o.backups)
+	}
 	o.backups, o.unread, o.looked = backups, nil, time.Now()
 	newest := newestWhole(backups)
 	lately := newest >= 0 && o.looked.Sub(timeOf(backups[newest].Taken)) < baseEvery
@@ -145,8 +162,20 @@ func (o *office) look(ctx context.Context) error {
 	return nil
 }
 
-// list reads the place. A place that could not be read is opened anew, perhaps with other credentials.
-func (o *office) list(ctx context.Context) ([]cluster.Backup, error) {
+// keepRestorableTo copies from an earlier listing how far the log follows each backup.
+func keepRestorableTo(backups, earlier []cluster.Backup) {
+	known := map[cluster.Millis]cluster.Millis{}
+	for _, b := range earlier {
+		known[b.Taken] = b.RestorableTo
+	}
+	for i, b := range backups {
+		backups[i].RestorableTo = max(b.RestorableTo, known[b.Taken])
+	}
+}
+
+// list reads the manifests, which is all that the schedule and expiry need. It may take as long as the bucket keeps answering.
+// After a failure the bucket is reopened, perhaps with other credentials.
+func (o *office) list(ctx context.Context) ([]described, error) {
 	if o.shelf == nil {
 		place, err := o.open()
 		if err != nil {
@@ -154,11 +183,45 @@ func (o *office) list(ctx context.Context) ([]cluster.Backup, error) {
 		}
 		o.shelf = NewShelf(place, o.clusterID)
 	}
-	backups, err := o.shelf.List(ctx)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	watchdog := time.AfterFunc(lookTimeout, func() { cancel(context.DeadlineExceeded) })
+	defer watchdog.Stop()
+	o.shelf.progress = func() { watchdog.Reset(lookTimeout) }
+	all, err := o.shelf.describeAll(ctx)
+	if errors.Is(err, context.Canceled) {
+		err = fmt.Errorf("%s: %w", o.shelf.bucket, context.Cause(ctx))
+	}
 	if err != nil {
 		o.shelf = nil
 	}
-	return backups, err
+	return all, err
+}
+
+// followLog finds out how far the archived log follows the backups. What it has read before a timeout is kept for the next look.
+func (o *office) followLog(ctx context.Context, all []described) error {
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	return o.shelf.follow(ctx, all)
+}
+
+// listOthers finds the other clusters in the location, when that is due.
+func (o *office) listOthers(ctx context.Context) {
+	if time.Now().Before(o.nextOthers) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, othersTimeout)
+	defer cancel()
+	others, err := Sources(ctx, o.shelf.bucket, o.clusterID)
+	if err != nil {
+		o.nextOthers = time.Now().Add(longestRetry)
+		o.k.o.Logger.Warn("the other clusters in the backup location could not be listed", "error", err)
+		return
+	}
+	o.nextOthers = time.Now().Add(othersEvery)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.others = others
 }
 
 // changed has the place read again soon.
@@ -192,6 +255,8 @@ func (o *office) beginWhatIsDue(ctx context.Context) {
 
 // removeExpired deletes what is not to be kept any longer.
 func (o *office) removeExpired(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, expiryTimeout)
+	defer cancel()
 	o.mu.Lock()
 	expired := Expired(o.backups, o.settings, time.Now())
 	if o.running != nil {
@@ -207,21 +272,26 @@ func (o *office) removeExpired(ctx context.Context) {
 	}
 }
 
-// tidyLog deletes archived log that no backup needs, and joins small objects, now and then. What it does
-// not get done it goes on with the next time.
-func (o *office) tidyLog(ctx context.Context) {
+// tidyLog starts Shelf.TidyLog in the background when that is due. It resumes where the last run stopped, on any node.
+func (o *office) tidyLog() {
 	o.looking.Lock()
-	defer o.looking.Unlock()
-	if time.Since(o.tidied) < tidyEvery || o.shelf == nil {
+	shelf := o.shelf
+	o.looking.Unlock()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if shelf == nil || o.tidying || time.Since(o.tidied) < tidyEvery {
 		return
 	}
-	o.tidied = time.Now()
-	o.mu.Lock()
+	o.tidying, o.tidied = true, time.Now()
 	backups := slices.Clone(o.backups)
-	o.mu.Unlock()
-	if err := o.shelf.TidyLog(ctx, backups); err != nil && ctx.Err() == nil {
-		o.k.o.Logger.Warn("the archived log could not be tidied; it is tried again", "error", err)
-	}
+	o.tasks.Go(func() {
+		if err := shelf.TidyLog(o.ctx, backups); err != nil && o.ctx.Err() == nil {
+			o.k.o.Logger.Warn("the archived log could not be tidied; it is tried again", "error", err)
+		}
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		o.tidying = false
+	})
 }
 
 func (o *office) delete(ctx context.Context, name string) error {
@@ -282,6 +352,10 @@ func (o *office) status() *cluster.BackupsStatus {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	s := &cluster.BackupsStatus{Settings: o.settings, Backups: slices.Clone(o.backups), Problem: cmp.Or(o.unread, o.failed)}
+	s.Others = slices.Clone(o.others)
+	if !o.restored {
+		markEarlier(s.Others, o.settings.Identity, o.backups)
+	}
 	if !o.looked.IsZero() {
 		s.Looked = cluster.MillisOf(o.looked)
 	}
@@ -304,6 +378,8 @@ func (o *office) status() *cluster.BackupsStatus {
 	case s.Next != 0 && o.looked.Sub(timeOf(s.Next)) > overdue:
 		s.Problem = &cluster.BackupProblem{Reason: cluster.BackupMissed, Message: fmt.Sprintf(
 			"the backup that the schedule wanted at %s UTC is not there yet", timeOf(s.Next).UTC().Format(time.DateTime))}
+	case o.logUnread != nil:
+		s.Problem = o.logUnread
 	case good >= 0 && o.settings.LogSeconds > 0 && o.looked.Sub(timeOf(s.ArchivedTo)) > behind:
 		s.Problem = &cluster.BackupProblem{Reason: cluster.BackupLogBehind, Message: fmt.Sprintf(
 			"the log is archived until %s only: the logs of the nodes say why", timeOf(s.ArchivedTo).UTC().Format(time.DateTime))}

@@ -4,138 +4,191 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
-	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
 const (
-	// late is by how much an object may be in an earlier or later hour than what is in it was
-	// written: clocks differ, and nodes ship again what others have shipped.
-	late = 10 * time.Minute
-	// settled is how old an hour is when nothing is added to it any more.
-	settled = 2 * time.Hour
-	// readers is how many objects are read at a time.
-	readers = 16
+	// lookBudget is the number of requests after which a look at the archive stops reading older objects.
+	lookBudget = 400
+	// relistings is how often a look starts over because objects were merged while it read them.
+	relistings = 3
 )
 
-// archive is what is known of the log in a place. Only what is new is read again.
+// archive finds out how far the archived log reaches, in a bounded number of requests.
+//
+// It reads objects from the newest backwards. If the budget ends first, the older ones are taken from the summary, and those
+// in between are assumed to have no gap. A restore reads every object that it needs, so a wrong assumption makes it fail with
+// the time of the gap; it never yields wrong data. Further looks read only what is new, and use the rest of their budget to
+// reach the summary.
 type archive struct {
 	bucket    bucket.Bucket
 	clusterID string
-	hours     map[string]*hour
+	budget    int
+
+	hours   map[string]*hour // that have been listed; nil before the first look
+	summary *summary         // nil: not needed so far
+	// exact is what the objects that were read cover. These include all hours after unread; "": all there are.
+	exact  cover
+	unread string
+	// estimated adds the summary and the assumption to exact.
+	estimated cover
 }
 
-// hour is a folder of the archived log.
-type hour struct {
-	objects map[string]int64 // their sizes
-	cover   cover
-	settled bool
+func newArchive(b bucket.Bucket, clusterID string, budget int) *archive {
+	return &archive{bucket: b, clusterID: clusterID, budget: budget}
 }
 
-func newArchive(b bucket.Bucket, clusterID string) *archive {
-	return &archive{bucket: b, clusterID: clusterID, hours: map[string]*hour{}}
-}
-
-// look reads what there is since a moment.
-func (a *archive) look(ctx context.Context, since cluster.Millis) error {
-	names, err := a.bucket.Folders(ctx, logFolder(a.clusterID))
+// look finds out what is archived after a time. newest is the newest backup that the caller is interested in.
+func (a *archive) look(ctx context.Context, since cluster.Millis, newest *Manifest) error {
+	names, err := hoursSince(ctx, a.bucket, a.clusterID, since)
 	if err != nil {
 		return err
 	}
-	hours := map[string]*hour{}
-	for _, name := range names {
-		if name < hourOf(since-cluster.Millis(late.Milliseconds())) {
-			continue
+	slices.Reverse(names)
+	// The first look does not rely on the summary while it has budget, so it notices objects that were deleted.
+	first, summarized := a.hours == nil, ""
+	if len(names) > 1 {
+		if a.summary, err = loadSummary(ctx, a.bucket, a.clusterID); err != nil {
+			return err
 		}
-		h := a.hours[name]
-		if h == nil || !h.settled {
-			if h, err = a.read(ctx, name, h); err != nil {
-				return err
-			}
-		}
-		hours[name] = h
+		summarized = a.summary.through
 	}
-	a.hours = hours // and forget hours that are gone
+	hours := make([]*hour, 0, len(names))
+	a.unread = ""
+	for _, name := range names {
+		if !first && name <= summarized {
+			a.unread = name
+			break
+		}
+		if h := a.hours[name]; h != nil {
+			hours = append(hours, h)
+		} else {
+			hours = append(hours, newHour(name))
+		}
+	}
+	a.hours = map[string]*hour{}
+	for _, h := range hours {
+		a.hours[h.name] = h
+	}
+	var incomplete string
+	for range relistings {
+		if incomplete, err = a.readBackwards(ctx, hours, newest, summarized); err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(hours, func(h *hour) bool { return h.stale }) {
+			break
+		}
+	}
+	a.unread = max(a.unread, incomplete)
+	a.combine(incomplete > summarized)
 	return nil
 }
 
-// read returns what is in an hour, of which more or less is known.
-func (a *archive) read(ctx context.Context, name string, known *hour) (*hour, error) {
-	fresh := &hour{objects: map[string]int64{}, cover: newCover()}
-	prefix := logFolder(a.clusterID) + name + "/"
-	err := a.bucket.List(ctx, prefix, func(o bucket.Object) error {
-		fresh.objects[o.Name] = o.Size
-		return nil
-	})
-	if err != nil {
-		return nil, err
+// readBackwards reads hours, which are sorted newest first. It stops when the budget is used up and the end of every partition's
+// log is known, and returns the newest hour that is not completely read, if any.
+func (a *archive) readBackwards(ctx context.Context, hours []*hour, newest *Manifest, summarized string) (incomplete string, err error) {
+	type object struct {
+		hour *hour
+		name string
 	}
-	if known != nil && known.within(fresh) {
-		fresh.cover = known.cover
-	} else {
-		known = &hour{}
+	requests := 0
+	canStop := func(next *hour) bool {
+		return requests >= a.budget && (next.name <= summarized || hasAllPartitions(hours, newest))
 	}
-	var mu sync.Mutex
-	work, ctx := errgroup.WithContext(ctx)
-	work.SetLimit(readers)
-	for object := range fresh.objects {
-		if _, read := known.objects[object]; read {
-			continue
+	// A busy hour has thousands of objects and a merged one has one, so hours are listed in growing batches.
+	for size, rest := 1, hours; len(rest) > 0; size = min(2*size, readers) {
+		batch := rest[:min(size, len(rest))]
+		if rest = rest[len(batch):]; canStop(batch[0]) {
+			return batch[0].name, nil
 		}
-		work.Go(func() error {
-			index, r, err := openLog(ctx, a.bucket, object)
-			if errors.Is(err, errBadLog) || errors.Is(err, bucket.ErrNotFound) {
-				return nil // as if it was not there: the hole tells
+		for _, h := range batch {
+			if !h.final {
+				requests++
 			}
+		}
+		err := concurrently(ctx, batch, func(ctx context.Context, _ int, h *hour) error { return h.list(ctx, a.bucket, a.clusterID) })
+		if err != nil {
+			return "", err
+		}
+		var unread []object
+		for _, h := range batch {
+			for _, name := range h.unread() {
+				unread = append(unread, object{h, name})
+			}
+		}
+		for some := range slices.Chunk(unread, 2*readers) {
+			if canStop(some[0].hour) {
+				return some[0].hour.name, nil
+			}
+			requests += len(some)
+			err := concurrently(ctx, some, func(ctx context.Context, _ int, o object) error { return o.hour.readIndex(ctx, a.bucket, o.name) })
 			if err != nil {
-				return err
+				return "", err
 			}
-			mu.Lock()
-			defer mu.Unlock()
-			for _, p := range index.Parts {
-				fresh.cover.add(p)
-			}
-			return r.Close()
-		})
+		}
 	}
-	if began, err := time.Parse(hourLayout, name); err == nil {
-		fresh.settled = time.Since(began) > settled
-	}
-	return fresh, work.Wait()
+	return "", nil
 }
 
-// within tells whether all objects of an hour are still there.
-func (h *hour) within(other *hour) bool {
-	for name, size := range h.objects {
-		if now, there := other.objects[name]; !there || now != size {
+// hasAllPartitions reports whether the objects that were read have a part of every partition of a backup.
+func hasAllPartitions(hours []*hour, m *Manifest) bool {
+	division := m.Division()
+	for p := range uint32(len(m.Partitions)) {
+		if division.Exists(p) && !slices.ContainsFunc(hours, func(h *hour) bool { return len(h.cover.stretches[p]) > 0 }) {
 			return false
 		}
 	}
 	return true
 }
 
-// since returns what the log from a moment on covers, and how much was written since.
-func (a *archive) since(moment cluster.Millis) (c cover, size int64) {
-	c = newCover()
-	first := logFolder(a.clusterID) + time.UnixMilli(int64(moment)).UTC().Format(momentLayout)
-	for name, h := range a.hours {
-		if name < hourOf(moment-cluster.Millis(late.Milliseconds())) {
-			continue
-		}
-		c.addAll(h.cover)
-		for object, bytes := range h.objects {
-			if object > first {
-				size += bytes
-			}
+// combine computes the covers. skipped means that some objects are neither read nor summarized.
+func (a *archive) combine(skipped bool) {
+	a.exact, a.estimated = newCover(), newCover()
+	recent := newCover() // without what an earlier look has read before the skipped objects
+	for _, h := range a.hours {
+		if a.exact.addAll(h.cover); h.name >= a.unread {
+			recent.addAll(h.cover)
 		}
 	}
-	return c, size
+	if a.summary != nil {
+		a.estimated.addAll(a.summary.cover)
+	}
+	if skipped {
+		a.estimated.bridgeTo(recent)
+	}
+	a.estimated.addAll(a.exact)
+}
+
+// after returns up to when the log follows a backup, and whether it ends at a gap that only another backup can close.
+func (a *archive) after(m *Manifest) (through cluster.Millis, gap bool) {
+	if firstHour(m.Taken) > a.unread {
+		return a.exact.after(m)
+	}
+	return a.estimated.after(m)
+}
+
+// bytesAfter returns about how much log was archived after a time.
+func (a *archive) bytesAfter(t cluster.Millis) (size int64) {
+	sizes := map[string]int64{}
+	if a.summary != nil {
+		maps.Copy(sizes, a.summary.sizes)
+		maps.DeleteFunc(sizes, func(hour string, _ int64) bool { return hour <= hourOf(t) })
+	}
+	for name, h := range a.hours {
+		if h.objects != nil {
+			sizes[name] = h.bytesAfter(logPrefix(a.clusterID, t))
+		}
+	}
+	for _, bytes := range sizes {
+		size += bytes
+	}
+	return size
 }
 
 // Shipped returns the newest entry of each partition that is in the place, as the newest objects of all

@@ -56,6 +56,22 @@ func (c cover) addAll(other cover) {
 	maps.Copy(c.made, other.made)
 }
 
+// bridgeTo assumes that each partition's log continues without a gap from the end of c to the start of a later cover.
+func (c cover) bridgeTo(later cover) {
+	for partition, stretches := range later.stretches {
+		bridge := stretch{last: max(stretches[0].first, 1) - 1}
+		if own := c.stretches[partition]; len(own) > 0 {
+			bridge.first = own[len(own)-1].last + 1
+		}
+		if bridge.first <= bridge.last {
+			c.join(partition, bridge)
+		}
+		if _, known := c.made[partition]; !known {
+			c.made[partition] = 0 // if a backup lacks the partition, a split created it in between
+		}
+	}
+}
+
 // from returns how far the log of a partition goes on after an entry without a hole: its last entry
 // and the moment before which it has everything. hole tells whether there are entries behind one.
 func (c cover) from(partition uint32, index uint64, taken cluster.Millis) (last uint64, through cluster.Millis, hole bool) {

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"bufio"
 	"cmp"
 	"encoding/binary"
 	"fmt"
@@ -10,8 +9,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/klauspost/compress/zstd"
-
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
@@ -19,23 +16,35 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// replay brings a partition's state forward to the moment. What went to others by splits meanwhile is in it, too.
-func (t *trail) replay(partition int, s *store.Store) error {
-	p := &t.manifest.Partitions[partition]
-	return t.replayFrom(s, uint32(partition), p.Index, t.division.Ranges[partition], p.Splits)
+// replayPlan is what a replay does besides applying the log up to the recovery point.
+type replayPlan struct {
+	resolution
+	// outcomes are transactions whose outcome is wanted. The replay sets those to true that it commits.
+	outcomes map[uint64]bool
 }
 
-func (t *trail) replayFrom(s *store.Store, partition uint32, index uint64, slots ring.Range, splits int) error {
+// replay brings a partition's state forward to the recovery point, including the keys that splits have moved since the backup.
+func (t *trail) replay(partition int, s *store.Store, plan *replayPlan) error {
+	p := &t.manifest.Partitions[partition]
+	return t.replayFrom(s, plan, uint32(partition), p.Index, t.division.Ranges[partition], p.Splits)
+}
+
+func (t *trail) replayFrom(s *store.Store, plan *replayPlan, partition uint32, index uint64, slots ring.Range, splits int) error {
 	s.SetSlots(slots, splits)
 	r := &replay{
 		context: command.Context{
 			Store: s, Partition: partition, Partitions: max(uint32(len(t.manifest.Partitions)), partition+1), Databases: t.manifest.Databases,
 		},
-		slots:   slots,
-		applied: index,
-		until:   int64(t.until),
+		slots:    slots,
+		applied:  index,
+		until:    int64(t.until),
+		end:      plan.ends[partition],
+		outcomes: plan.outcomes,
 	}
 	if err := t.replayParts(r); err != nil {
+		return err
+	}
+	if err := r.finish(plan.finishes[partition]); err != nil {
 		return err
 	}
 	for _, half := range r.halves {
@@ -43,7 +52,7 @@ func (t *trail) replayFrom(s *store.Store, partition uint32, index uint64, slots
 			return damaged(t.manifest.Name, "the log after it does not reach %s: partition %d, which was split from partition %d, is missing",
 				moment(t.until), half.partition, partition)
 		}
-		if err := t.replayFrom(half.store, half.partition, beforeLog, half.slots, 0); err != nil {
+		if err := t.replayFrom(half.store, plan, half.partition, beforeLog, half.slots, 0); err != nil {
 			return err
 		}
 	}
@@ -85,7 +94,7 @@ func (t *trail) replayParts(r *replay) error {
 			return damaged(t.manifest.Name, "the log after it has a hole from entry %d to %d of partition %d", r.applied+1, p.First-1, partition)
 		}
 		if p.Size > 0 && r.last > r.applied {
-			if err := r.part(io.NewSectionReader(t.file, p.offset, p.Size)); err != nil {
+			if err := r.part(t.file.section(p.offset, p.Size)); err != nil {
 				return fmt.Errorf("partition %d: %w", partition, err)
 			}
 		}
@@ -117,16 +126,18 @@ func validThrough(parts []trailPart) map[uint64]uint64 {
 
 // replay executes archived batches as a replica does.
 type replay struct {
-	context command.Context
-	reply   command.Reply
-	args    [][]byte
-	batch   []byte
-	applied uint64
-	last    uint64 // entries above it are left out
-	until   int64
-	ended   bool       // the next batch is of a later time
-	slots   ring.Range // that the partition has now
-	halves  []half
+	context  command.Context
+	reply    command.Reply
+	args     [][]byte
+	batch    []byte
+	applied  uint64
+	last     uint64 // entries above it are left out
+	until    int64
+	end      uint64          // if not 0, the log ends before this entry
+	outcomes map[uint64]bool // see replayPlan
+	ended    bool            // the next batch is of a later time
+	slots    ring.Range      // that the partition has now
+	halves   []half
 }
 
 // half is what went to another partition by a split.
@@ -146,52 +157,52 @@ func (r *replay) split(s *command.SplitOff, at int64) {
 }
 
 func (r *replay) part(packed io.Reader) error {
-	z, err := zstd.NewReader(packed, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(64<<20))
-	if err != nil {
-		return err
-	}
-	defer z.Close()
-	for in := bufio.NewReaderSize(z, 64<<10); !r.ended; {
-		index, err := binary.ReadUvarint(in)
-		if err == io.EOF { //nolint:errorlint // the end is never wrapped
-			return nil
+	return eachEntry(packed, func(index uint64, batch []byte) (bool, error) {
+		switch {
+		case index <= r.applied:
+			return true, nil // another node has shipped it as well
+		case index > r.last:
+			return false, nil
+		case r.end != 0 && index >= r.end:
+			r.ended = true
+			return false, nil
 		}
-		if err == nil {
-			err = r.read(in)
-		}
-		if err != nil {
-			return fmt.Errorf("%w, after entry %d: %w", errBadLog, r.applied, err)
-		}
-		if index <= r.applied {
-			continue // another node has shipped it as well
-		}
-		if index > r.last {
-			return nil
-		}
+		r.batch = batch
 		if err := r.apply(); err != nil {
-			return fmt.Errorf("entry %d of the archived log: %w", index, err)
+			return false, fmt.Errorf("entry %d of the archived log: %w", index, err)
 		}
 		r.applied = index
+		return !r.ended, nil
+	})
+}
+
+// finish completes the transactions that were committed at the end of the log, and drops the locks of all others.
+func (r *replay) finish(batches [][]byte) error {
+	for _, r.batch = range batches {
+		if err := r.apply(); err != nil {
+			return fmt.Errorf("finish a transaction: %w", err)
+		}
+	}
+	s := r.context.Store
+	s.Lock()
+	defer s.Unlock()
+	for key := range s.EachDocument(store.Transactions) {
+		s.PutDocument(store.Transactions, key, nil)
 	}
 	return nil
 }
 
-// read takes the next batch.
-func (r *replay) read(in *bufio.Reader) error {
-	length, err := binary.ReadUvarint(in)
-	if err != nil {
-		return err
+// noteOutcome records that a transaction is committed, if a command has just done that and the outcome is wanted.
+func (r *replay) noteOutcome(args [][]byte) {
+	if len(r.outcomes) == 0 || len(args) < 2 || len(args[1]) != 8 {
+		return
 	}
-	if length > largestBatch {
-		return errBadLog
+	txn := binary.LittleEndian.Uint64(args[1])
+	if _, wanted := r.outcomes[txn]; wanted {
+		d, decided := command.ParseDecision(r.context.Store.Document(store.Decisions, string(args[1])))
+		r.outcomes[txn] = r.outcomes[txn] || decided && d.Kind != command.GivenUp
 	}
-	r.batch = slices.Grow(r.batch[:0], int(length))[:length]
-	_, err = io.ReadFull(in, r.batch)
-	return err
 }
-
-// largestBatch is that of a log entry.
-const largestBatch = 1 << 30
 
 // apply executes the batch, unless it is of a later time.
 func (r *replay) apply() error {
@@ -215,10 +226,11 @@ func (r *replay) apply() error {
 		r.args = args
 		r.reply.Reset()
 		err := catalog.Commands.Apply(c, args, &r.reply)
-		c.Served, c.Unlocked = c.Served[:0], nil
+		c.Served, c.Unlocked, c.Messages = c.Served[:0], nil, nil
 		if err != nil {
 			return err
 		}
+		r.noteOutcome(args)
 		if c.Split != nil {
 			r.split(c.Split, batch.Now)
 			c.Split = nil

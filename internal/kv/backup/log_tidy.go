@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -25,48 +26,86 @@ const (
 	mergedLog = 32 << 20
 )
 
-// removeBefore deletes the hours that no backup from a moment on needs.
-func (a *archive) removeBefore(ctx context.Context, oldest cluster.Millis) error {
-	names, err := a.bucket.Folders(ctx, logFolder(a.clusterID))
+// saveSummaryEvery is how often the summary is saved while many hours are added to it.
+const saveSummaryEvery = 30 * time.Second
+
+// tidier maintains the archive of a cluster. Its work can take hours, and nothing else waits for it.
+type tidier struct {
+	bucket    bucket.Bucket
+	clusterID string
+}
+
+// tidy deletes the hours that no backup from oldest on needs. Then it merges and summarizes those that have settled since the
+// last time.
+func (a tidier) tidy(ctx context.Context, oldest cluster.Millis) error {
+	hours, err := a.bucket.Folders(ctx, logFolder(a.clusterID))
 	if err != nil {
 		return err
 	}
-	for _, name := range names {
-		if name >= hourOf(oldest-cluster.Millis(late.Milliseconds())) {
-			continue
-		}
-		var objects []string
-		err := a.bucket.List(ctx, logFolder(a.clusterID)+name+"/", func(o bucket.Object) error {
-			objects = append(objects, o.Name)
-			return nil
-		})
+	needed, _ := slices.BinarySearch(hours, firstHour(oldest))
+	return errors.Join(a.remove(ctx, hours[:needed]), a.summarize(ctx, hours[needed:]))
+}
+
+func (a tidier) remove(ctx context.Context, hours []string) error {
+	for _, hour := range hours {
+		objects, err := listHour(ctx, a.bucket, a.clusterID, hour)
 		if err != nil {
 			return err
 		}
-		if err := a.deleteAll(ctx, objects); err != nil {
+		if err := a.deleteAll(ctx, slices.Collect(maps.Keys(objects))); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// merge joins the small objects of hours to which nothing is added any more: three nodes write a
-// thousand in an hour, and every restore reads them all.
-func (a *archive) merge(ctx context.Context) error {
-	for _, name := range slices.Sorted(maps.Keys(a.hours)) {
-		h := a.hours[name]
-		if !h.settled {
-			continue
+func (a tidier) summarize(ctx context.Context, hours []string) error {
+	if len(hours) == 0 {
+		return nil
+	}
+	s, err := loadSummary(ctx, a.bucket, a.clusterID)
+	if err != nil {
+		return err
+	}
+	maps.DeleteFunc(s.sizes, func(hour string, _ int64) bool { return hour < hours[0] })
+	hours = slices.DeleteFunc(hours, func(hour string) bool { return hour <= s.through || !isSettled(hour) })
+	saved := time.Now()
+	for i, name := range hours {
+		h, err := a.settle(ctx, name)
+		if err != nil {
+			return err
 		}
-		for _, group := range h.groups() {
-			delete(a.hours, name) // it is read anew
-			// One that is damaged stays as it is: most of it may be of use.
-			if err := a.mergeGroup(ctx, group); err != nil && !errors.Is(err, errBadLog) {
+		if s.add(h); i == len(hours)-1 || time.Since(saved) > saveSummaryEvery {
+			if err := s.save(ctx, a.bucket, a.clusterID); err != nil {
 				return err
 			}
+			saved = time.Now()
 		}
 	}
 	return nil
+}
+
+// settle merges the small objects of an hour, of which three nodes write a thousand, and reads what the result covers.
+func (a tidier) settle(ctx context.Context, name string) (*hour, error) {
+	h := newHour(name)
+	if err := h.list(ctx, a.bucket, a.clusterID); err != nil {
+		return nil, err
+	}
+	for _, group := range h.groups() {
+		h.stale = true
+		// A damaged object stays as it is: most of it may be usable.
+		if err := a.mergeGroup(ctx, group); err != nil && !errors.Is(err, errBadLog) {
+			return nil, err
+		}
+	}
+	if err := h.list(ctx, a.bucket, a.clusterID); err != nil {
+		return nil, err
+	}
+	err := concurrently(ctx, h.unread(), func(ctx context.Context, _ int, object string) error { return h.readIndex(ctx, a.bucket, object) })
+	if err == nil && h.stale {
+		err = fmt.Errorf("the objects of %s changed while they were read", name)
+	}
+	return h, err
 }
 
 // groups returns which objects are worth joining.
@@ -96,7 +135,7 @@ func (h *hour) groups() [][]string {
 
 // mergeGroup writes one object in place of several. If it ends in between, some entries are there
 // twice, which does no harm.
-func (a *archive) mergeGroup(ctx context.Context, names []string) error {
+func (a tidier) mergeGroup(ctx context.Context, names []string) error {
 	parts, version, err := a.readAll(ctx, names)
 	if err != nil {
 		return err
@@ -111,9 +150,9 @@ func (a *archive) mergeGroup(ctx context.Context, names []string) error {
 }
 
 // deleteAll deletes objects, some at a time.
-func (a *archive) deleteAll(ctx context.Context, names []string) error {
+func (a tidier) deleteAll(ctx context.Context, names []string) error {
 	work, ctx := errgroup.WithContext(ctx)
-	work.SetLimit(readers)
+	work.SetLimit(downloads)
 	for _, name := range names {
 		work.Go(func() error { return a.bucket.Delete(ctx, name) })
 	}
@@ -121,10 +160,10 @@ func (a *archive) deleteAll(ctx context.Context, names []string) error {
 }
 
 // readAll returns what is in objects, in any order, and the latest version that wrote one.
-func (a *archive) readAll(ctx context.Context, names []string) (parts []packedPart, version string, err error) {
+func (a tidier) readAll(ctx context.Context, names []string) (parts []packedPart, version string, err error) {
 	var mu sync.Mutex
 	work, ctx := errgroup.WithContext(ctx)
-	work.SetLimit(readers)
+	work.SetLimit(downloads)
 	for _, name := range names {
 		work.Go(func() error {
 			of, by, err := a.readParts(ctx, name)
@@ -138,7 +177,7 @@ func (a *archive) readAll(ctx context.Context, names []string) (parts []packedPa
 	return parts, version, err
 }
 
-func (a *archive) readParts(ctx context.Context, name string) (parts []packedPart, version string, err error) {
+func (a tidier) readParts(ctx context.Context, name string) (parts []packedPart, version string, err error) {
 	index, r, err := openLog(ctx, a.bucket, name)
 	if err != nil {
 		return nil, "", err

@@ -4,6 +4,8 @@
 //	CLUSTERID/backups/NAME/manifest.json             written last: what has none is no backup
 //	CLUSTERID/backups/NAME/ATTEMPT/00007.state.zst   the state of partition 7 at the cut
 //	CLUSTERID/backups/NAME/verified.json             when it was last read back, and what was wrong
+//	CLUSTERID/log/HOUR/...                           the archived log: see log_object.go
+//	CLUSTERID/log-summary.json                       what its settled hours cover: see log_summary.go
 package backup
 
 import (
@@ -30,6 +32,11 @@ type Manifest struct {
 	Name      string `json:"name"`
 	ClusterID string `json:"clusterID"`
 	Version   string `json:"version"` // of the build that made it
+	// Identity and Spec are those of the cluster's backup settings; earlier releases did not record them.
+	Identity cluster.Identity `json:"identity,omitzero"`
+	Spec     string           `json:"spec,omitempty"`
+	// RestoredFrom is the ID of the cluster whose backup this cluster started with.
+	RestoredFrom string `json:"restoredFrom,omitempty"`
 	// Attempt is where the states are. Several may have tried to make this backup, and the
 	// manifest, which only one of them could save, says whose it is.
 	Attempt string `json:"attempt"`

@@ -19,7 +19,8 @@ type Past struct {
 	bucket   bucket.Bucket
 	until    cluster.Millis // 0: the backup alone
 	dir      string
-	trail    *trail // nil: it is fetched when it is wanted
+	trail    *trail      // nil: it is fetched when it is wanted
+	resolved *resolution // shared by all partitions; nil: none has needed it yet
 }
 
 // OpenPast returns what Find has found. The archived log is read into a file in dir, which may take as
@@ -31,16 +32,11 @@ func OpenPast(b bucket.Bucket, m *Manifest, until cluster.Millis, dir string) *P
 // At returns one of some clusters as it was at a moment. If that is not covered the error is a
 // *cluster.BackupProblem that says what is.
 func At(ctx context.Context, b bucket.Bucket, at cluster.Millis, dir string, clusterIDs ...string) (*Past, error) {
-	var backups []cluster.Backup
-	for _, id := range clusterIDs {
-		of, err := List(ctx, b, id)
-		if err != nil {
-			return nil, err
-		}
-		backups = append(backups, of...)
+	inventories, err := takeInventories(ctx, b, clusterIDs)
+	if err != nil {
+		return nil, err
 	}
-	slices.SortStableFunc(backups, newestFirst)
-	found, err := choose(b.String(), backups, cluster.RestoreWish{At: at})
+	found, err := search(ctx, b, inventories, cluster.RestoreWish{At: at})
 	if err != nil {
 		return nil, err
 	}
@@ -64,8 +60,63 @@ func (p *Past) Fetch(ctx context.Context, partitions []int) error {
 	return err
 }
 
-// Store returns the state of a partition.
+// Store returns the state of a partition. Together the partitions have all or nothing of each transaction.
 func (p *Past) Store(ctx context.Context, partition int) (*store.Store, error) {
+	if p.until <= p.Manifest.Taken {
+		return p.base(ctx, partition)
+	}
+	t, release, err := p.trailOf(ctx, partition)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	if p.resolved == nil && t.transacted {
+		resolved, err := t.resolve(ctx, p.execute)
+		if err != nil {
+			return nil, err
+		}
+		p.resolved = resolved
+	}
+	plan := &replayPlan{}
+	if p.resolved != nil {
+		plan.resolution = *p.resolved
+	}
+	return p.replay(ctx, t, partition, plan)
+}
+
+// execute is an executor.
+func (p *Past) execute(ctx context.Context, partition int, txns map[uint64]bool) error {
+	t, release, err := p.trailOf(ctx, partition)
+	if err != nil {
+		return err
+	}
+	defer release()
+	_, err = p.replay(ctx, t, partition, &replayPlan{outcomes: txns})
+	return err
+}
+
+// trailOf returns the archived log of a partition: the one that Fetch has read, or a temporary one.
+func (p *Past) trailOf(ctx context.Context, partition int) (t *trail, release func(), err error) {
+	if p.trail != nil && slices.Contains(p.trail.partitions, partition) {
+		return p.trail, func() {}, nil
+	}
+	t, err = fetchTrail(ctx, p.bucket, p.Manifest, p.until, p.dir, []int{partition})
+	return t, func() { _ = t.Close() }, err
+}
+
+func (p *Past) replay(ctx context.Context, t *trail, partition int, plan *replayPlan) (*store.Store, error) {
+	s, err := p.base(ctx, partition)
+	if err != nil {
+		return nil, err
+	}
+	if err := t.replay(partition, s, plan); err != nil {
+		return nil, unreadable(p.Manifest, partition, err)
+	}
+	return s, nil
+}
+
+// base returns the state of a partition in the backup.
+func (p *Past) base(ctx context.Context, partition int) (*store.Store, error) {
 	r, err := OpenState(ctx, p.bucket, p.Manifest, partition)
 	if err != nil {
 		return nil, err
@@ -73,19 +124,6 @@ func (p *Past) Store(ctx context.Context, partition int) (*store.Store, error) {
 	defer r.Close()
 	s := store.New(0)
 	if err := s.Restore(r); err != nil {
-		return nil, unreadable(p.Manifest, partition, err)
-	}
-	if p.until <= p.Manifest.Taken {
-		return s, nil
-	}
-	t := p.trail
-	if t == nil {
-		if t, err = fetchTrail(ctx, p.bucket, p.Manifest, p.until, p.dir, []int{partition}); err != nil {
-			return nil, err
-		}
-		defer t.Close()
-	}
-	if err := t.replay(partition, s); err != nil {
 		return nil, unreadable(p.Manifest, partition, err)
 	}
 	return s, nil

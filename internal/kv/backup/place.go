@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -32,10 +33,17 @@ func ProblemOf(err error) *cluster.BackupProblem {
 	switch unreached := net.Error(nil); {
 	case errors.Is(err, bucket.ErrNoBucket):
 		return tell(cluster.BackupBucketNotFound, ": make it, or correct the URL of the backups")
+	case errors.Is(err, bucket.ErrKMS):
+		return tell(cluster.BackupCredentialsRefused, ": check the KMS key, and allow kms:GenerateDataKey and kms:Decrypt on it")
 	case errors.Is(err, bucket.ErrRefused):
 		return tell(cluster.BackupCredentialsRefused, ": give keys that may list, read, write and delete there")
 	case errors.Is(err, bucket.ErrFull):
 		return tell(cluster.BackupBucketFull, ": make room, or keep fewer backups")
+	case errors.Is(err, bucket.ErrWrongRegion):
+		return tell(cluster.BackupBucketNotFound, ": set the bucket's region, or omit it so that it is detected")
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return tell(cluster.BackupCertificateUntrusted,
+			": check the endpoint, or add the store's CA certificate as ca.crt to the Secret or directory with the credentials")
 	case errors.As(err, &unreached):
 		return tell(cluster.BackupBucketUnreachable, ": it is tried again")
 	default:

@@ -24,6 +24,8 @@ type begun struct {
 
 const (
 	begunFile = "begun.json"
+	// nameLayout is the default name of a backup: its start in UTC.
+	nameLayout = "2006-01-02-150405"
 	// A backup that ended with its keeper is made again, but not for ever: it may be the reason.
 	mostAttempts = 3
 	takenUpFor   = time.Hour
@@ -42,7 +44,7 @@ func (o *office) start(ctx context.Context, b begun) (*cluster.BackupProgress, e
 		b.At = cluster.MillisOf(now)
 	}
 	if b.Name == "" {
-		b.Name = now.UTC().Format("2006-01-02-150405")
+		b.Name = now.UTC().Format(nameLayout)
 	}
 	return o.begin(ctx, cluster.BackupProgress{Name: b.Name, Started: cluster.MillisOf(now)}, func() (task, error) {
 		place, err := o.open()
@@ -167,6 +169,10 @@ func (o *office) make(ctx context.Context, place bucket.Bucket, name string) err
 	// The map of now knows at least the format of all that was written before the cut.
 	now, _ := o.k.o.Host.Cluster()
 	m.BatchFormat, m.Databases = now.Format(), now.Databases
+	m.Identity, m.Spec = now.Settings.Backups.Identity, now.Settings.Backups.Spec
+	if now.Restore != nil {
+		m.RestoredFrom, _, _ = strings.Cut(now.Restore.Backup, "/")
+	}
 	if err := o.save(ctx, place, m); err != nil {
 		return err
 	}

@@ -6,21 +6,27 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Shelf is where the backups of one cluster are. It remembers their manifests, so that looking
-// again costs little. Only one goroutine may use it at a time.
+// Shelf lists all backups of one cluster. It caches their manifests, so that listing again costs little. Only one goroutine may
+// use it at a time, except for TidyLog.
 type Shelf struct {
 	bucket    bucket.Bucket
 	clusterID string
-	known     map[string]small
 	archive   *archive
+	progress  func() // called whenever the bucket has answered
+
+	mu    sync.Mutex
+	known map[string]small // guarded by mu
+
 	// broken: there is log that cannot be added to the newest backup.
 	broken bool
 	// logSize is of the log since the newest backup.
@@ -33,9 +39,23 @@ type small struct {
 	content []byte
 }
 
+// described is a backup with its manifest, which is nil if it is missing or unreadable.
+type described struct {
+	cluster.Backup
+	manifest *Manifest
+}
+
+func backupsOf(all []described) []cluster.Backup {
+	backups := make([]cluster.Backup, len(all))
+	for i := range all {
+		backups[i] = all[i].Backup
+	}
+	return backups
+}
+
 // NewShelf returns the shelf of a cluster.
 func NewShelf(b bucket.Bucket, clusterID string) *Shelf {
-	return &Shelf{bucket: b, clusterID: clusterID, archive: newArchive(b, clusterID)}
+	return &Shelf{bucket: b, clusterID: clusterID, archive: newArchive(b, clusterID, lookBudget), known: map[string]small{}, progress: func() {}}
 }
 
 // List returns the backups of a cluster, the newest first, incomplete ones included.
@@ -43,61 +63,83 @@ func List(ctx context.Context, b bucket.Bucket, clusterID string) ([]cluster.Bac
 	return NewShelf(b, clusterID).List(ctx)
 }
 
-// List returns the backups, the newest first, incomplete ones included. What is said of them is
-// compared with the objects that are there now.
+// List returns the backups, the newest first, incomplete ones included. Their manifests are compared with the objects that
+// are there now.
 func (s *Shelf) List(ctx context.Context) ([]cluster.Backup, error) {
-	folders, err := s.objects(ctx)
+	all, err := s.describeAll(ctx)
+	if err == nil {
+		err = s.follow(ctx, all)
+	}
+	return backupsOf(all), err
+}
+
+// describeAll is List without the archived log.
+func (s *Shelf) describeAll(ctx context.Context) ([]described, error) {
+	folders, err := s.objects(ctx, s.clusterID+"/backups/")
 	if err != nil {
 		return nil, err
 	}
-	known := s.known
-	s.known = map[string]small{} // what is gone need not be remembered
-	backups := make([]cluster.Backup, 0, len(folders))
-	manifests := map[string]*Manifest{}
-	for name, objects := range folders {
-		backup, m, err := s.describe(ctx, name, objects, known)
-		if errors.Is(err, bucket.ErrNotFound) {
-			continue // deleted since
-		}
-		if err != nil {
-			return nil, err
-		}
-		backups = append(backups, backup)
-		manifests[name] = m
-	}
-	slices.SortFunc(backups, newestFirst)
-	return backups, s.follow(ctx, backups, manifests)
+	maps.DeleteFunc(s.known, func(object string, _ small) bool {
+		name, _, _ := strings.Cut(strings.TrimPrefix(object, s.clusterID+"/backups/"), "/")
+		return folders[name] == nil
+	})
+	return s.describeEach(ctx, slices.Collect(maps.Keys(folders)), func(_ context.Context, name string) (map[string]bucket.Object, error) {
+		return folders[name], nil
+	})
 }
 
-// follow says until when the archived log goes on after each backup.
-func (s *Shelf) follow(ctx context.Context, backups []cluster.Backup, manifests map[string]*Manifest) error {
-	s.broken, s.logSize = false, 0
-	oldest, newest := -1, -1
-	for i, b := range backups {
-		if manifests[b.Name] != nil {
-			if oldest = i; newest < 0 {
-				newest = i
-			}
+// describeSome is describeAll for the backups with some names.
+func (s *Shelf) describeSome(ctx context.Context, names []string) ([]described, error) {
+	return s.describeEach(ctx, names, func(ctx context.Context, name string) (map[string]bucket.Object, error) {
+		folders, err := s.objects(ctx, folderOf(s.clusterID, name))
+		return folders[name], err
+	})
+}
+
+func (s *Shelf) describeEach(
+	ctx context.Context, names []string, objectsOf func(ctx context.Context, name string) (map[string]bucket.Object, error),
+) ([]described, error) {
+	all := make([]described, len(names))
+	err := concurrently(ctx, names, func(ctx context.Context, i int, name string) error {
+		objects, err := objectsOf(ctx, name)
+		if err != nil || len(objects) == 0 {
+			return err
 		}
+		backup, m, err := s.describe(ctx, name, objects)
+		if errors.Is(err, bucket.ErrNotFound) {
+			return nil // deleted since it was listed
+		}
+		all[i] = described{backup, m}
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
-	if newest < 0 {
+	all = slices.DeleteFunc(all, func(d described) bool { return d.Name == "" })
+	slices.SortFunc(all, func(a, b described) int { return newestFirst(a.Backup, b.Backup) })
+	return all, nil
+}
+
+// follow sets up to when the archived log continues after each of some backups, which are sorted newest first.
+func (s *Shelf) follow(ctx context.Context, backups []described) error {
+	s.broken, s.logSize = false, 0
+	var oldest, newest *Manifest
+	for _, b := range backups {
+		oldest, newest = cmp.Or(b.manifest, oldest), cmp.Or(newest, b.manifest)
+	}
+	if newest == nil {
 		return nil
 	}
-	if err := s.archive.look(ctx, backups[oldest].Taken); err != nil {
+	if err := s.archive.look(ctx, oldest.Taken, newest); err != nil {
 		return err
 	}
 	for i := range backups {
-		m := manifests[backups[i].Name]
-		if m == nil {
-			continue
-		}
-		covered, size := s.archive.since(m.Taken)
-		through, broken := covered.after(m)
-		backups[i].RestorableTo = through
-		if i == newest {
-			s.broken, s.logSize = broken, size
+		if m := backups[i].manifest; m != nil {
+			backups[i].RestorableTo, _ = s.archive.after(m)
 		}
 	}
+	_, s.broken = s.archive.after(newest)
+	s.logSize = s.archive.bytesAfter(newest.Taken)
 	return nil
 }
 
@@ -106,11 +148,11 @@ func newestFirst(a, b cluster.Backup) int {
 }
 
 // objects returns what there is of each backup, by the names of the backup and the object.
-func (s *Shelf) objects(ctx context.Context) (map[string]map[string]bucket.Object, error) {
+func (s *Shelf) objects(ctx context.Context, prefix string) (map[string]map[string]bucket.Object, error) {
 	folders := map[string]map[string]bucket.Object{}
-	prefix := s.clusterID + "/backups/"
 	err := s.bucket.List(ctx, prefix, func(o bucket.Object) error {
-		name, _, is := strings.Cut(o.Name[len(prefix):], "/")
+		s.progress()
+		name, _, is := strings.Cut(strings.TrimPrefix(o.Name, s.clusterID+"/backups/"), "/")
 		if !is {
 			return nil
 		}
@@ -123,7 +165,7 @@ func (s *Shelf) objects(ctx context.Context) (map[string]map[string]bucket.Objec
 	return folders, err
 }
 
-func (s *Shelf) describe(ctx context.Context, name string, objects map[string]bucket.Object, known map[string]small) (cluster.Backup, *Manifest, error) {
+func (s *Shelf) describe(ctx context.Context, name string, objects map[string]bucket.Object) (cluster.Backup, *Manifest, error) {
 	backup := cluster.Backup{Name: name, ClusterID: s.clusterID, Taken: earliest(objects)}
 	for _, o := range objects {
 		backup.Stored += uint64(o.Size)
@@ -133,7 +175,7 @@ func (s *Shelf) describe(ctx context.Context, name string, objects map[string]bu
 		backup.Incomplete = true
 		return backup, nil, nil
 	}
-	content, err := s.read(ctx, manifest, known)
+	content, err := s.read(ctx, manifest)
 	if err != nil {
 		return backup, nil, err
 	}
@@ -142,14 +184,14 @@ func (s *Shelf) describe(ctx context.Context, name string, objects map[string]bu
 		backup.Damage = err.Error()
 		return backup, nil, nil
 	}
-	backup.Taken = m.Taken
+	backup.Taken, backup.RestorableTo, backup.Identity = m.Taken, m.Taken, m.Identity
 	backup.Version, backup.Partitions = m.Version, len(m.Partitions)
 	for _, p := range m.Partitions {
 		backup.Keys += p.Keys
 		backup.Bytes += p.Bytes
 	}
 	if o, there := objects[folderOf(s.clusterID, name)+verifiedFile]; there {
-		if content, err = s.read(ctx, o, known); err != nil {
+		if content, err = s.read(ctx, o); err != nil {
 			return backup, nil, err
 		}
 		var v verified
@@ -164,17 +206,22 @@ func (s *Shelf) describe(ctx context.Context, name string, objects map[string]bu
 }
 
 // read returns a small object, which is read only if it has changed.
-func (s *Shelf) read(ctx context.Context, o bucket.Object, known map[string]small) ([]byte, error) {
-	k := known[o.Name]
-	if k.content == nil || k.object != o {
-		content, err := read(ctx, s.bucket, o.Name)
-		if err != nil {
-			return nil, err
-		}
-		k = small{object: o, content: content}
+func (s *Shelf) read(ctx context.Context, o bucket.Object) ([]byte, error) {
+	s.mu.Lock()
+	k := s.known[o.Name]
+	s.mu.Unlock()
+	if k.content != nil && k.object == o {
+		return k.content, nil
 	}
-	s.known[o.Name] = k
-	return k.content, nil
+	content, err := read(ctx, s.bucket, o.Name)
+	if err != nil {
+		return nil, err
+	}
+	s.progress()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.known[o.Name] = small{object: o, content: content}
+	return content, nil
 }
 
 // missing says which state is not there as it was written.
@@ -213,11 +260,11 @@ func (s *Shelf) NeedsBase(backups []cluster.Backup) bool {
 // leastLog is how much log is never too much.
 const leastLog = 256 << 20
 
-// TidyLog deletes, after List, the log that none of the backups needs, and joins small objects.
+// TidyLog deletes the log that none of the backups needs, merges small objects and updates the summary.
 func (s *Shelf) TidyLog(ctx context.Context, backups []cluster.Backup) error {
 	for _, b := range slices.Backward(backups) {
 		if !b.Incomplete {
-			return errors.Join(s.archive.removeBefore(ctx, b.Taken), s.archive.merge(ctx))
+			return tidier{s.bucket, s.clusterID}.tidy(ctx, b.Taken)
 		}
 	}
 	return nil
@@ -241,10 +288,5 @@ func Delete(ctx context.Context, b bucket.Bucket, clusterID, name string) error 
 	if err != nil {
 		return err
 	}
-	for _, name := range names {
-		if err := b.Delete(ctx, name); err != nil {
-			return err
-		}
-	}
-	return nil
+	return tidier{b, clusterID}.deleteAll(ctx, names)
 }

@@ -1,35 +1,42 @@
 package backup
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
+	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// trail is the archived log after a backup, up to a moment. The objects have all partitions and
-// are read once; what is wanted of them lies packed in a file without a name, which is gone when the
-// process ends.
+// trail is the archived log from a backup up to a recovery point. Each archive object is read once. The compressed entries of
+// the wanted partitions, and the two-phase commit steps of all partitions, are kept in a temporary file.
 type trail struct {
+	bucket     bucket.Bucket
 	manifest   *Manifest
 	division   *ring.Division // of the manifest
 	until      cluster.Millis
 	partitions []int // that are wanted, in order, besides those that came later
-	file       *os.File
+	file       *scratch
+	objects    []string // that were read
 
-	mu    sync.Mutex
-	end   int64                  // of the file; guarded by mu
-	parts map[uint32][]trailPart // guarded by mu
-	cover cover                  // guarded by mu
+	mu         sync.Mutex             // guards the rest during fetch
+	parts      map[uint32][]trailPart // of all partitions; only those of wanted ones are in the file
+	cover      cover
+	steps      stepSpool
+	splits     []step
+	transacted bool  // a wanted partition takes part in a cross-partition transaction
+	tooNew     error // why a part could not be read, if a later release wrote it
 }
 
 type trailPart struct {
@@ -39,116 +46,133 @@ type trailPart struct {
 
 // fetchTrail reads the log of some partitions. dir is for the file.
 func fetchTrail(ctx context.Context, b bucket.Bucket, m *Manifest, until cluster.Millis, dir string, partitions []int) (*trail, error) {
-	file, err := os.CreateTemp(dir, "log-*")
+	file, err := newScratch(dir)
 	if err != nil {
-		return nil, fmt.Errorf("make a file for the archived log: %w", err)
-	}
-	if err := os.Remove(file.Name()); err != nil {
-		return nil, errors.Join(err, file.Close())
+		return nil, err
 	}
 	t := &trail{
-		manifest: m, division: m.Division(), until: until, partitions: slices.Sorted(slices.Values(partitions)), file: file,
-		parts: map[uint32][]trailPart{}, cover: newCover(),
+		bucket: b, manifest: m, division: m.Division(), until: until, partitions: slices.Sorted(slices.Values(partitions)), file: file,
+		parts: map[uint32][]trailPart{}, cover: newCover(), steps: stepSpool{file: file},
 	}
-	if err := t.fetch(ctx, b); err != nil {
+	if err = t.fetch(ctx); err == nil {
+		err = t.check(t.wantedPartitions())
+	}
+	if err != nil {
 		return nil, errors.Join(err, t.Close())
 	}
 	return t, nil
 }
 
-func (t *trail) fetch(ctx context.Context, b bucket.Bucket) error {
-	names, err := logsSince(ctx, b, t.manifest)
+// fetch reads objects in the order of their time until it has enough. Which ones it reads does not depend on the wanted
+// partitions, so all nodes see the same transactions.
+func (t *trail) fetch(ctx context.Context) error {
+	hours, err := hoursSince(ctx, t.bucket, t.manifest.ClusterID, t.manifest.Taken)
 	if err != nil {
 		return err
 	}
-	// The log is written some time after what is in it, so where it is enough can only be seen.
-	for some := range slices.Chunk(names, 4*readers) {
-		if t.isEnough() {
-			return nil
-		}
-		work, ctx := errgroup.WithContext(ctx)
-		work.SetLimit(readers)
-		for _, name := range some {
-			work.Go(func() error { return t.take(ctx, b, name) })
-		}
-		if err := work.Wait(); err != nil {
+	first := logPrefix(t.manifest.ClusterID, t.manifest.Taken-lateMillis)
+	for _, hour := range hours {
+		objects, err := listHour(ctx, t.bucket, t.manifest.ClusterID, hour)
+		if err != nil {
 			return err
 		}
-	}
-	if !t.isEnough() {
-		return damaged(t.manifest.Name, "the log after it does not reach %s without a hole any more", moment(t.until))
+		// A merged object is named after its oldest part.
+		names := slices.DeleteFunc(slices.Sorted(maps.Keys(objects)), func(name string) bool {
+			return name < first && !strings.HasSuffix(name, mergedSuffix)
+		})
+		for some := range slices.Chunk(names, 4*downloads) {
+			if t.isEnough(some[0]) {
+				return nil
+			}
+			if err := t.takeAll(ctx, some); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }
 
-// logsSince returns the objects that may have entries after a backup, in the order of their time.
-func logsSince(ctx context.Context, b bucket.Bucket, m *Manifest) ([]string, error) {
-	folder := logFolder(m.ClusterID)
-	hours, err := b.Folders(ctx, folder)
-	if err != nil {
-		return nil, err
-	}
-	var names []string
-	for _, hour := range hours {
-		if hour < hourOf(m.Taken-cluster.Millis(late.Milliseconds())) {
-			continue
-		}
-		err := b.List(ctx, folder+hour+"/", func(o bucket.Object) error {
-			names = append(names, o.Name)
-			return nil
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	return names, nil
+// isEnough reports whether the objects from next on are not needed. Entries are archived some time after they are written, so
+// only the content tells.
+func (t *trail) isEnough(next string) bool {
+	through, _ := t.cover.after(t.manifest)
+	return through >= t.until+lookAhead || through >= t.until && next > logPrefix(t.manifest.ClusterID, t.until+lookAhead+lateMillis)
 }
 
-func (t *trail) isEnough() bool {
-	if slices.ContainsFunc(t.partitions, func(p int) bool { return !t.reaches(uint32(p)) }) {
-		return false
+func (t *trail) takeAll(ctx context.Context, names []string) error {
+	work, ctx := errgroup.WithContext(ctx)
+	work.SetLimit(downloads)
+	for _, name := range names {
+		number := uint32(len(t.objects))
+		t.objects = append(t.objects, name)
+		work.Go(func() error { return t.take(ctx, name, number) })
+	}
+	return work.Wait()
+}
+
+// allPartitions returns those of the backup, and those that splits created before the recovery point.
+func (t *trail) allPartitions() (all []uint32) {
+	for p := range t.manifest.Partitions {
+		all = append(all, uint32(p))
 	}
 	for p, at := range t.cover.made {
-		if at < t.until && !t.reaches(p) {
-			return false
+		if at < t.until {
+			all = append(all, p)
 		}
 	}
-	return true
+	return all
 }
 
-// reaches tells whether all is there of a partition.
-func (t *trail) reaches(partition uint32) bool {
-	through, _, exists := t.cover.goesOn(t.manifest, t.division, partition)
-	return !exists || through >= t.until
+func (t *trail) wantedPartitions() []uint32 {
+	return slices.DeleteFunc(t.allPartitions(), func(p uint32) bool {
+		_, wanted := t.begins(p)
+		return !wanted
+	})
+}
+
+// check returns an error unless the logs of some partitions reach the recovery point.
+func (t *trail) check(partitions []uint32) error {
+	for _, p := range partitions {
+		if through, _, exists := t.cover.goesOn(t.manifest, t.division, p); !exists || through >= t.until {
+			continue
+		}
+		if t.tooNew != nil {
+			return tooNew(t.manifest.Name, t.manifest.Version, t.tooNew.Error())
+		}
+		through, _ := t.cover.after(t.manifest)
+		return damaged(t.manifest.Name, "the archived log of partition %d has a gap before %s; the latest time that can be restored is %s",
+			p, moment(t.until), moment(through))
+	}
+	return nil
 }
 
 // begins returns the last entry of a partition that its state has, and whether the partition is wanted.
 func (t *trail) begins(partition uint32) (index uint64, wanted bool) {
 	if int(partition) >= len(t.manifest.Partitions) || !t.division.Exists(partition) {
-		return beforeLog, true // nobody knows yet from which it was split
+		return beforeLog, true // its parent is not known yet
 	}
 	_, wanted = slices.BinarySearch(t.partitions, int(partition))
 	return t.manifest.Partitions[partition].Index, wanted
 }
 
-// take copies what is wanted of an object.
-func (t *trail) take(ctx context.Context, b bucket.Bucket, name string) error {
-	index, r, err := openLog(ctx, b, name)
+// take reads an object. Whatever is missing or damaged is skipped, and shows as a gap unless another object has it.
+func (t *trail) take(ctx context.Context, name string, number uint32) error {
+	index, r, err := openLog(ctx, t.bucket, name)
 	if errors.Is(err, errBadLog) || errors.Is(err, bucket.ErrNotFound) {
-		return nil // as if it was not there: the hole tells
+		return nil
 	}
 	if err != nil {
 		return err
 	}
 	defer r.Close()
+	var packed bytes.Buffer
 	for _, p := range index.Parts {
-		if index, wanted := t.begins(p.Partition); wanted && p.Last >= index {
-			err = t.copy(r, p)
-		} else {
-			_, err = io.CopyN(io.Discard, r, p.Size)
+		packed.Reset()
+		if _, err = io.CopyN(&packed, r, p.Size); err == nil {
+			err = t.takePart(p, packed.Bytes(), number)
 		}
 		if errors.Is(err, io.EOF) {
-			return nil // it is too short, and that tells, too
+			return nil
 		}
 		if err != nil {
 			return fmt.Errorf("read %s: %w", name, err)
@@ -157,21 +181,48 @@ func (t *trail) take(ctx context.Context, b bucket.Bucket, name string) error {
 	return nil
 }
 
-// copy puts the next part that r has into the file.
-func (t *trail) copy(r io.Reader, p LogPart) error {
-	t.mu.Lock()
-	part := trailPart{p, t.end}
-	t.end += p.Size
-	t.mu.Unlock()
-	if _, err := io.CopyN(io.NewOffsetWriter(t.file, part.offset), r, p.Size); err != nil {
-		return err
+func (t *trail) takePart(p LogPart, packed []byte, object uint32) (err error) {
+	after, wanted := t.begins(p.Partition)
+	if p.Last < after {
+		return nil
+	}
+	var steps []step
+	unreadable := eachStep(p, bytes.NewReader(packed), func(s step, _ []byte, _ [][]byte) {
+		s.object = object
+		steps = append(steps, s)
+	})
+	part := trailPart{LogPart: p}
+	if wanted && unreadable == nil {
+		if part.offset, err = t.file.append(packed); err != nil {
+			return err
+		}
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.parts[p.Partition] = append(t.parts[p.Partition], part)
-	t.cover.add(p)
+	if errors.Is(unreadable, command.ErrLaterFormat) {
+		t.tooNew = unreadable
+	}
+	if unreadable == nil {
+		t.parts[p.Partition] = append(t.parts[p.Partition], part)
+		t.cover.add(p)
+		err = t.addSteps(steps, wanted)
+	}
+	return err
+}
+
+func (t *trail) addSteps(steps []step, wanted bool) error {
+	for i := range steps {
+		if steps[i].kind == stepSplit {
+			t.splits = append(t.splits, steps[i])
+			continue
+		}
+		t.transacted = t.transacted || wanted
+		if err := t.steps.add(&steps[i]); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
-// Close gives the file back.
-func (t *trail) Close() error { return t.file.Close() }
+// Close deletes the temporary file.
+func (t *trail) Close() error { return t.file.file.Close() }

@@ -51,10 +51,10 @@ func (b *Beside) Users() (revision uint64, document []byte) {
 	return b.users.revision, b.users.document
 }
 
-// Share puts the scripts and libraries into a store that has none: all partitions have the same. It
+// Share puts the scripts, libraries and settings into a store that has none: all partitions have the same. It
 // needs the lock for writing.
 func (b *Beside) Share(s *Store) {
-	for _, shelf := range []Shelf{Scripts, Libraries} {
+	for _, shelf := range []Shelf{Scripts, Libraries, Settings} {
 		if s.Documents(shelf) > 0 {
 			continue
 		}

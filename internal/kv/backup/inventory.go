@@ -1,0 +1,126 @@
+package backup
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/bucket"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+)
+
+// nearest is how many backups with default names are read on each side of the wanted time. One would do, but a backup can be
+// incomplete or damaged, and people choose similar names in their own time zone.
+const nearest = 8
+
+// inventory answers questions about the backups of a cluster without reading all of them: default names tell when a backup
+// was taken.
+type inventory struct {
+	shelf *Shelf
+	names []string
+	// recent are the newest backups, the oldest, and those with other names; newest first. The archived log is not looked at.
+	recent []described
+}
+
+func takeInventories(ctx context.Context, b bucket.Bucket, clusterIDs []string) ([]*inventory, error) {
+	all := make([]*inventory, len(clusterIDs))
+	err := concurrently(ctx, clusterIDs, func(ctx context.Context, i int, id string) (err error) {
+		v := &inventory{shelf: NewShelf(b, id)}
+		if v.names, err = b.Folders(ctx, id+"/backups/"); err != nil {
+			return err
+		}
+		all[i] = v
+		v.recent, err = v.shelf.describeSome(ctx, v.namesNear(0))
+		if err == nil && len(v.recent) < len(v.names) && newestGood(backupsOf(v.recent[:min(nearest, len(v.recent))])) < 0 {
+			v.recent, err = v.shelf.describeAll(ctx)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(all, func(v *inventory) bool { return len(v.recent) == 0 }), nil
+}
+
+// namesNear returns the backups that may be the last one before a time. For 0 these are the newest, and the oldest is added.
+func (v *inventory) namesNear(at cluster.Millis) []string {
+	var dated, other []string
+	for _, name := range v.names {
+		if _, err := time.Parse(nameLayout, name); err == nil {
+			dated = append(dated, name)
+		} else {
+			other = append(other, name)
+		}
+	}
+	slices.Sort(dated)
+	i := len(dated)
+	if at != 0 {
+		i, _ = slices.BinarySearch(dated, timeOf(at).UTC().Format(nameLayout))
+	} else if i > nearest {
+		other = append(other, dated[0])
+	}
+	return append(other, dated[max(0, i-nearest):min(len(dated), i+nearest)]...)
+}
+
+// candidates returns the backup that a wish is most likely for, with how far the log follows it.
+func (v *inventory) candidates(ctx context.Context, wish cluster.RestoreWish) (some []described, err error) {
+	switch name := strings.TrimPrefix(wish.Backup, v.shelf.clusterID+"/"); {
+	case namesBackup(wish) && !slices.Contains(v.names, name):
+		return nil, nil
+	case namesBackup(wish):
+		if some, err = v.shelf.describeSome(ctx, []string{name}); err != nil {
+			return nil, err
+		}
+		return some, v.shelf.follow(ctx, some)
+	case wish.At != 0:
+		if some, err = v.shelf.describeSome(ctx, v.namesNear(wish.At)); err != nil {
+			return nil, err
+		}
+	default:
+		some = slices.Clone(v.recent)
+	}
+	best := slices.IndexFunc(some, func(d described) bool {
+		return !d.Incomplete && d.Damage == "" && (wish.At == 0 || d.Taken <= wish.At)
+	})
+	// An empty backup is restored unasked only if all are empty, which these few do not show.
+	if best < 0 || wish.At == 0 && some[best].Keys == 0 {
+		return v.everything(ctx, wish)
+	}
+	return some[best : best+1], v.shelf.follow(ctx, some[best:best+1])
+}
+
+// everything returns all backups, with how far the log follows them.
+func (v *inventory) everything(ctx context.Context, _ cluster.RestoreWish) ([]described, error) {
+	all, err := v.shelf.describeAll(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return all, v.shelf.follow(ctx, all)
+}
+
+// source summarizes the cluster, without looking at the archived log. It is false if the cluster has no complete backup.
+func (v *inventory) source() (s cluster.BackupSource, newest *described, ok bool) {
+	s = cluster.BackupSource{ClusterID: v.shelf.clusterID, Backups: len(v.names)}
+	for i := range v.recent {
+		d := &v.recent[i]
+		if d.Incomplete {
+			s.Backups--
+			continue
+		}
+		if s.Oldest = d.Taken; newest == nil || newest.Damage != "" && d.Damage == "" {
+			newest = d
+		}
+		if s.Identity.Name == "" {
+			s.Identity = d.Identity
+		}
+		if d.manifest != nil && s.RestoredFrom == "" {
+			s.RestoredFrom = d.manifest.RestoredFrom
+		}
+	}
+	if newest == nil {
+		return s, nil, false
+	}
+	s.Newest = newest.Backup
+	return s, newest, true
+}

@@ -1,0 +1,140 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/ringkv/ringkv/internal/kv/bucket"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+)
+
+const (
+	// lateMillis is how much the time in an object's name may differ from that of its entries: clocks differ, and a new leader
+	// archives entries again.
+	lateMillis cluster.Millis = 10 * 60_000
+	// settled is the age at which an hour of the archive gets no more objects.
+	settled = 2 * time.Hour
+	// readers is the number of concurrent requests for listings and small reads, and downloads that for whole objects.
+	readers, downloads = 32, 16
+)
+
+// logPrefix returns how the names of the log objects that were written at a time begin.
+func logPrefix(clusterID string, t cluster.Millis) string {
+	return logFolder(clusterID) + timeOf(t).UTC().Format(momentLayout)
+}
+
+// firstHour returns the first hour that may have entries after a time.
+func firstHour(t cluster.Millis) string { return hourOf(t - lateMillis) }
+
+// hoursSince returns the hours of the archive that may have entries after a time, oldest first.
+func hoursSince(ctx context.Context, b bucket.Bucket, clusterID string, t cluster.Millis) ([]string, error) {
+	hours, err := b.Folders(ctx, logFolder(clusterID))
+	first := firstHour(t)
+	return slices.DeleteFunc(hours, func(hour string) bool { return hour < first }), err
+}
+
+// listHour returns the sizes of an hour's objects by name.
+func listHour(ctx context.Context, b bucket.Bucket, clusterID, hour string) (map[string]int64, error) {
+	objects := map[string]int64{}
+	err := b.List(ctx, logFolder(clusterID)+hour+"/", func(o bucket.Object) error {
+		objects[o.Name] = o.Size
+		return nil
+	})
+	return objects, err
+}
+
+func isSettled(hour string) bool {
+	began, err := time.Parse(hourLayout, hour)
+	return err == nil && time.Since(began) > settled
+}
+
+// hour is a directory of the archive, and what the objects that were read so far cover.
+type hour struct {
+	name    string
+	objects map[string]int64 // sizes by name
+	final   bool             // the listing cannot change any more, except by merging
+
+	mu    sync.Mutex // guards the rest while objects are read
+	read  map[string]bool
+	cover cover
+	stale bool // a listed object is gone
+}
+
+func newHour(name string) *hour { return &hour{name: name, read: map[string]bool{}, cover: newCover()} }
+
+// list updates the listing. If an object is gone or has changed, what was read is discarded.
+func (h *hour) list(ctx context.Context, b bucket.Bucket, clusterID string) error {
+	if h.final && !h.stale {
+		return nil
+	}
+	final := isSettled(h.name)
+	objects, err := listHour(ctx, b, clusterID, h.name)
+	if err != nil {
+		return err
+	}
+	for name := range h.read {
+		if size, there := objects[name]; !there || size != h.objects[name] {
+			h.read, h.cover = map[string]bool{}, newCover()
+			break
+		}
+	}
+	h.objects, h.final, h.stale = objects, final, false
+	return nil
+}
+
+// unread returns the objects that have not been read, newest first.
+func (h *hour) unread() []string {
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(h.objects)), func(name string) bool { return h.read[name] })
+	slices.Reverse(names)
+	return names
+}
+
+// readIndex adds what an object covers. A damaged one covers nothing.
+func (h *hour) readIndex(ctx context.Context, b bucket.Bucket, object string) error {
+	index, r, err := openLog(ctx, b, object)
+	if err == nil {
+		_ = r.Close() // the entries are not needed
+	} else if !errors.Is(err, errBadLog) && !errors.Is(err, bucket.ErrNotFound) {
+		return err
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.read[object], h.stale = true, h.stale || errors.Is(err, bucket.ErrNotFound)
+	if err == nil {
+		for _, p := range index.Parts {
+			h.cover.add(p)
+		}
+	}
+	return nil
+}
+
+// bytesAfter returns the size of the objects whose names sort after first.
+func (h *hour) bytesAfter(first string) (size int64) {
+	for name, bytes := range h.objects {
+		if name > first {
+			size += bytes
+		}
+	}
+	return size
+}
+
+// concurrently calls do for each item, up to readers at a time, and stops at the first error.
+func concurrently[T any](ctx context.Context, items []T, do func(ctx context.Context, i int, item T) error) error {
+	work, ctx := errgroup.WithContext(ctx)
+	work.SetLimit(readers)
+	for i, item := range items {
+		work.Go(func() error {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			return do(ctx, i, item)
+		})
+	}
+	return work.Wait()
+}

@@ -1,0 +1,84 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/bucket"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+)
+
+// summary records what the settled hours of an archive cover, so that they need not be read again. Without gaps in the log it
+// has one range for each partition. It is only a cache: a missing or unreadable one is rebuilt.
+type summary struct {
+	through string           // the last hour that is included; "": none
+	sizes   map[string]int64 // bytes by hour
+	cover   cover
+}
+
+const summaryFormat = 1
+
+// storedSummary is a summary as JSON. Its field tags are a format.
+type storedSummary struct {
+	Format  int              `json:"format"`
+	Through string           `json:"through"`
+	Sizes   map[string]int64 `json:"sizes"`
+	Ranges  []storedRange    `json:"ranges"`
+	Made    []Made           `json:"made,omitempty"`
+}
+
+type storedRange struct {
+	Partition uint32         `json:"partition"`
+	First     uint64         `json:"first"`
+	Last      uint64         `json:"last"`
+	Through   cluster.Millis `json:"through"`
+}
+
+func summaryName(clusterID string) string { return clusterID + "/log-summary.json" }
+
+func loadSummary(ctx context.Context, b bucket.Bucket, clusterID string) (*summary, error) {
+	s := &summary{sizes: map[string]int64{}, cover: newCover()}
+	content, err := read(ctx, b, summaryName(clusterID))
+	if err != nil && !errors.Is(err, bucket.ErrNotFound) {
+		return nil, err
+	}
+	var stored storedSummary
+	if json.Unmarshal(content, &stored) == nil && stored.Format == summaryFormat {
+		s.through = stored.Through
+		maps.Copy(s.sizes, stored.Sizes)
+		for _, r := range stored.Ranges {
+			s.cover.join(r.Partition, stretch{r.First, r.Last, r.Through})
+		}
+		for _, m := range stored.Made {
+			s.cover.made[m.Partition] = m.At
+		}
+	}
+	return s, nil
+}
+
+func (s *summary) save(ctx context.Context, b bucket.Bucket, clusterID string) error {
+	stored := storedSummary{Format: summaryFormat, Through: s.through, Sizes: s.sizes}
+	for _, partition := range slices.Sorted(maps.Keys(s.cover.stretches)) {
+		for _, r := range s.cover.stretches[partition] {
+			stored.Ranges = append(stored.Ranges, storedRange{partition, r.first, r.last, r.through})
+		}
+	}
+	for _, partition := range slices.Sorted(maps.Keys(s.cover.made)) {
+		stored.Made = append(stored.Made, Made{partition, s.cover.made[partition]})
+	}
+	content, err := json.Marshal(stored)
+	if err != nil {
+		return err
+	}
+	return b.Put(ctx, summaryName(clusterID), bytes.NewReader(content))
+}
+
+// add includes the next hour, which has been read completely.
+func (s *summary) add(h *hour) {
+	s.through, s.sizes[h.name] = h.name, h.bytesAfter("")
+	s.cover.addAll(h.cover)
+}

@@ -1,0 +1,333 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/bucket"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+)
+
+const (
+	requestLatency = 50 * time.Millisecond
+	pageSize       = 1000
+	oldPartitions  = 3 // that have a node each; a fourth shares one
+)
+
+// oldBucket is a slow bucket with weeks of backups and log, which it generates on demand. Three nodes archive an object of 2 MiB
+// each at every interval. Use it inside synctest, where latency takes no real time.
+type oldBucket struct {
+	began, ended time.Time
+	interval     time.Duration
+	lost         func(written time.Time, node int) bool // nil: no object is
+	logFails     atomic.Bool
+	requests     atomic.Int64
+
+	mu     sync.Mutex
+	stored map[string][]byte // all but the log
+}
+
+func newOldBucket(t *testing.T, days int, logEvery, backupEvery time.Duration) *oldBucket {
+	b := &oldBucket{ended: time.Now().UTC(), interval: logEvery, stored: map[string][]byte{}}
+	b.began = b.ended.AddDate(0, 0, -days)
+	for taken := b.began; taken.Before(b.ended); taken = taken.Add(backupEvery) {
+		m := &Manifest{Format: 1, Name: taken.Format(nameLayout), ClusterID: clusterA, Attempt: "a", Taken: at(taken)}
+		for p := range oldPartitions + 1 {
+			m.Partitions = append(m.Partitions, Partition{Index: b.index(taken), Keys: 1})
+			b.stored[StateName(clusterA, m.Name, "a", p)] = nil
+		}
+		content, err := json.Marshal(m)
+		require.NoError(t, err)
+		b.stored[folderOf(clusterA, m.Name)+manifestFile] = content
+	}
+	return b
+}
+
+// index is the last log entry at a time.
+func (b *oldBucket) index(t time.Time) uint64 { return 10 + uint64(t.Sub(b.began)/b.interval) }
+
+func (b *oldBucket) request(ctx context.Context, name string, results int) error {
+	for range max(1, (results+pageSize-1)/pageSize) {
+		b.requests.Add(1)
+		time.Sleep(requestLatency)
+	}
+	if b.logFails.Load() && strings.HasPrefix(name, logFolder(clusterA)) {
+		return errors.New("the store is too slow")
+	}
+	return ctx.Err()
+}
+
+func (b *oldBucket) Put(ctx context.Context, name string, body io.Reader) error {
+	content, err := io.ReadAll(body)
+	b.mu.Lock()
+	b.stored[name] = content
+	b.mu.Unlock()
+	return errors.Join(err, b.request(ctx, name, 0))
+}
+
+func (b *oldBucket) Create(ctx context.Context, name string, body []byte) error {
+	return b.Put(ctx, name, bytes.NewReader(body))
+}
+
+func (b *oldBucket) Delete(ctx context.Context, name string) error {
+	b.mu.Lock()
+	delete(b.stored, name)
+	b.mu.Unlock()
+	return b.request(ctx, name, 0)
+}
+
+func (b *oldBucket) String() string { return "old" }
+
+func (b *oldBucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+	if err := b.request(ctx, name, 0); err != nil {
+		return nil, err
+	}
+	if rest, isLog := strings.CutPrefix(name, logFolder(clusterA)); isLog {
+		return b.logObject(ctx, rest)
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	content, there := b.stored[name]
+	if !there {
+		return nil, bucket.ErrNotFound
+	}
+	return io.NopCloser(bytes.NewReader(content)), nil
+}
+
+func (b *oldBucket) logObject(ctx context.Context, name string) (io.ReadCloser, error) {
+	written, err := time.Parse(momentLayout, name[:len(momentLayout)])
+	if err != nil {
+		return nil, err
+	}
+	var index logIndex
+	for p := int(name[len(momentLayout)+1] - '0'); p <= oldPartitions; p += oldPartitions {
+		index.Parts = append(index.Parts, LogPart{Partition: uint32(p), First: b.index(written), Last: b.index(written), Through: at(written)})
+	}
+	out := &capture{}
+	err = putLog(ctx, out, name, index, strings.NewReader(""))
+	return io.NopCloser(out.body), err
+}
+
+// capture keeps what is put.
+type capture struct {
+	bucket.Bucket
+	body io.Reader
+}
+
+func (c *capture) Put(_ context.Context, _ string, body io.Reader) error {
+	c.body = body
+	return nil
+}
+
+func (b *oldBucket) objects(prefix string) (objects []bucket.Object) {
+	hour, err := time.Parse(hourLayout+"/", strings.TrimPrefix(prefix, logFolder(clusterA)))
+	if err != nil {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		for name, content := range b.stored {
+			if strings.HasPrefix(name, prefix) {
+				objects = append(objects, bucket.Object{Name: name, Size: int64(len(content)), Modified: b.ended})
+			}
+		}
+		return objects
+	}
+	for written := hour; written.Before(hour.Add(time.Hour)) && !written.After(b.ended); written = written.Add(b.interval) {
+		for node := range oldPartitions {
+			if b.lost == nil || !b.lost(written, node) {
+				objects = append(objects, bucket.Object{Name: logName(clusterA, fmt.Sprint(node), written), Size: 2 << 20})
+			}
+		}
+	}
+	return objects
+}
+
+func (b *oldBucket) List(ctx context.Context, prefix string, each func(bucket.Object) error) error {
+	objects := b.objects(prefix)
+	err := b.request(ctx, prefix, len(objects))
+	for _, o := range objects {
+		if err == nil {
+			err = each(o)
+		}
+	}
+	return err
+}
+
+func (b *oldBucket) Folders(ctx context.Context, prefix string) ([]string, error) {
+	folders := map[string]bool{}
+	for hour := b.began; prefix == logFolder(clusterA) && !hour.After(b.ended); hour = hour.Add(time.Hour) {
+		folders[hour.Format(hourLayout)] = true
+	}
+	for _, o := range b.objects(prefix) {
+		if folder, _, is := strings.Cut(o.Name[len(prefix):], "/"); is {
+			folders[folder] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(folders)), b.request(ctx, prefix, len(folders))
+}
+
+// findQuickly is Find with limits on requests and on simulated time.
+func (b *oldBucket) findQuickly(t *testing.T, wish cluster.RestoreWish) *cluster.FoundBackup {
+	t.Helper()
+	before, began := b.requests.Load(), time.Now()
+	found, _, err := Find(t.Context(), b, wish)
+	require.NoError(t, err)
+	t.Logf("%d requests in %s", b.requests.Load()-before, time.Since(began))
+	require.Less(t, b.requests.Load()-before, int64(600))
+	require.Less(t, time.Since(began), 3*time.Second)
+	return found
+}
+
+// The archive is as an earlier release leaves it: without a summary.
+func TestFindingABackupInAMonthOfArchiveTakesFewRequests(t *testing.T) {
+	for name, every := range map[string][2]time.Duration{
+		"busy, hourly backups": {10 * time.Second, time.Hour},
+		"busy, daily backups":  {10 * time.Second, 24 * time.Hour},
+		"busy, one backup":     {10 * time.Second, 1000 * time.Hour},
+		"merged, one backup":   {time.Hour, 1000 * time.Hour},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := newOldBucket(t, 30, every[0], every[1])
+				require.Equal(t, at(b.ended), b.findQuickly(t, cluster.RestoreWish{}).Restore.Until)
+
+				past := b.began.Add(200*time.Hour + 30*time.Minute)
+				found := b.findQuickly(t, cluster.RestoreWish{At: at(past)})
+				require.Equal(t, at(past), found.Restore.Until)
+				require.Equal(t, at(b.began.Add(past.Sub(b.began).Truncate(every[1]))), found.Backup.Taken, "the last backup before it")
+
+				require.Equal(t, at(b.began), b.findQuickly(t, cluster.RestoreWish{Backup: b.began.Format(nameLayout)}).Backup.Taken)
+			})
+		})
+	}
+}
+
+func TestARestoreReadsOnlyTheLogThatItNeeds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newOldBucket(t, 30, 10*time.Second, 24*time.Hour)
+		m := load(t, b, b.began.AddDate(0, 0, 1).Format(nameLayout))
+		trail, err := fetchTrail(t.Context(), b, m, m.Taken+600_000, t.TempDir(), []int{0})
+		require.NoError(t, err)
+		require.NoError(t, trail.Close())
+		require.Less(t, b.requests.Load(), int64(500), "ten minutes before the backup, and eleven after it")
+	})
+}
+
+func TestTheSummaryKnowsOldGaps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newOldBucket(t, 4, 5*time.Minute, 48*time.Hour)
+		gap := b.began.Add(5 * time.Hour)
+		b.lost = func(written time.Time, node int) bool { return written.Equal(gap) && node == 1 }
+		wish := cluster.RestoreWish{At: at(gap.Add(time.Hour))}
+
+		// Without a summary the search does not see the gap, and the restore does.
+		_, m, err := Find(t.Context(), b, wish)
+		require.NoError(t, err)
+		_, err = fetchTrail(t.Context(), b, m, wish.At, t.TempDir(), []int{1})
+		require.ErrorContains(t, err, "the latest time that can be restored is "+moment(at(gap.Add(-b.interval))))
+
+		shelf := NewShelf(b, clusterA)
+		backups, err := shelf.List(t.Context())
+		require.NoError(t, err)
+		require.NoError(t, shelf.TidyLog(t.Context(), backups))
+		_, _, err = Find(t.Context(), b, wish)
+		require.Equal(t, cluster.BackupNotCovered, reasonOf(t, err))
+		require.ErrorContains(t, err, "to "+moment(at(gap.Add(-b.interval))))
+		require.Equal(t, at(b.ended), b.findQuickly(t, cluster.RestoreWish{}).Restore.Until)
+
+		before := b.requests.Load()
+		backups, err = shelf.List(t.Context())
+		require.NoError(t, err)
+		require.NoError(t, shelf.TidyLog(t.Context(), backups))
+		require.Less(t, b.requests.Load()-before, int64(12), "nothing is read twice")
+		require.Equal(t, []cluster.Millis{at(b.ended), at(gap.Add(-b.interval))}, []cluster.Millis{backups[0].RestorableTo, backups[1].RestorableTo})
+	})
+}
+
+func TestTheLatestTimeIsThatOfThePartitionThatStoppedFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newOldBucket(t, 2, 10*time.Second, 24*time.Hour)
+		stopped := b.ended.Add(-90 * time.Minute)
+		b.lost = func(written time.Time, node int) bool { return node == 1 && written.After(stopped) }
+		found, _, err := Find(t.Context(), b, cluster.RestoreWish{})
+		require.NoError(t, err)
+		require.Equal(t, at(stopped), found.Restore.Until)
+	})
+}
+
+// keeperHost is a node that leads no partition, so its backups start and do not finish.
+type keeperHost struct {
+	Member
+	m *cluster.Map
+}
+
+func (keeperHost) ID() cluster.NodeID                        { return "n1" }
+func (h keeperHost) Cluster() (*cluster.Map, cluster.NodeID) { return h.m, "n1" }
+func (keeperHost) HasRoom(uint64) bool                       { return true }
+func (keeperHost) Pace() func()                              { return func() {} }
+
+func newTestKeeper(b bucket.Bucket, m *cluster.Map) *Keeper {
+	open := func(cluster.BackupPlace) (bucket.Bucket, error) { return b, nil }
+	return NewKeeper(Options{Host: keeperHost{m: m}, OpenBackups: open, OpenRestore: open, Logger: slog.New(slog.DiscardHandler)})
+}
+
+func TestTheScheduleAndExpiryDoNotDependOnTheArchive(t *testing.T) {
+	for _, logFails := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newOldBucket(t, 30, 10*time.Second, 24*time.Hour)
+			b.logFails.Store(logFails)
+			m := &cluster.Map{ClusterID: clusterA, Partitions: 4}
+			m.Settings.Backups = cluster.Backups{Place: cluster.BackupPlace{URL: "s3://old"}, Schedule: "0 3 * * *", KeepDays: 25, LogSeconds: 10}
+			k := newTestKeeper(b, m)
+			ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
+			defer cancel()
+			var s *cluster.BackupsStatus
+			go k.Run(ctx)
+			for s == nil || s.Running == nil {
+				require.NoError(t, ctx.Err(), "the backup that is due starts")
+				time.Sleep(100 * time.Millisecond)
+				var err error
+				s, err = k.BackupsStatus(ctx)
+				require.NoError(t, err)
+			}
+			require.Len(t, s.Backups, 24)
+			if !logFails {
+				require.Equal(t, at(b.ended), s.ArchivedTo)
+			}
+			cancel()
+			time.Sleep(time.Minute) // simulated: requests in flight end
+		})
+	}
+}
+
+func TestASearchOutlivesItsCaller(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newOldBucket(t, 30, 10*time.Second, 24*time.Hour)
+		k := newTestKeeper(b, nil)
+		for try := 1; ; try++ {
+			ctx, cancel := context.WithTimeout(t.Context(), 4*requestLatency)
+			found, err := k.FindBackup(ctx, cluster.RestoreWish{})
+			if cancel(); err == nil {
+				require.Greater(t, try, 1)
+				require.Equal(t, at(b.ended), found.Restore.Until)
+				break
+			}
+			require.Less(t, try, 20)
+		}
+		require.Less(t, b.requests.Load(), int64(600))
+	})
+}

@@ -1,0 +1,37 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"sync/atomic"
+)
+
+// scratch is an unlinked temporary file that several goroutines append to.
+type scratch struct {
+	file *os.File
+	end  atomic.Int64
+}
+
+func newScratch(dir string) (*scratch, error) {
+	file, err := os.CreateTemp(dir, "log-*")
+	if err != nil {
+		return nil, fmt.Errorf("create a file for the archived log: %w", err)
+	}
+	if err := os.Remove(file.Name()); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return &scratch{file: file}, nil
+}
+
+// append stores data and returns its offset.
+func (s *scratch) append(data []byte) (offset int64, err error) {
+	offset = s.end.Add(int64(len(data))) - int64(len(data))
+	_, err = s.file.WriteAt(data, offset)
+	return offset, err
+}
+
+func (s *scratch) section(offset, size int64) io.Reader {
+	return io.NewSectionReader(s.file, offset, size)
+}

@@ -1,0 +1,148 @@
+package backup
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
+)
+
+// executor replays a partition of the backup, and marks those of txns that it committed.
+type executor func(ctx context.Context, partition int, txns map[uint64]bool) error
+
+// resolve finds a consistent state at the trail's recovery point: see txn_resolve.go.
+func (t *trail) resolve(ctx context.Context, execute executor) (*resolution, error) {
+	if err := t.check(t.allPartitions()); err != nil {
+		return nil, err
+	}
+	counts := t.validSteps()
+	r := &resolver{until: t.until, splits: map[uint32]step{}, executed: map[uint64]bool{}, ends: map[uint32]uint64{}}
+	r.through = func(partition uint32) cluster.Millis {
+		through, _, _ := t.cover.goesOn(t.manifest, t.division, partition)
+		return through
+	}
+	for _, s := range t.splits {
+		if counts(&s) && s.detail > s.partition { // a new partition has a higher number than all before it
+			r.splits[s.detail] = s
+		}
+	}
+	for {
+		if err := cmp.Or(ctx.Err(), r.pass(func(visit func([]step)) error { return t.steps.each(counts, visit) })); err != nil {
+			return nil, err
+		}
+		if r.changed {
+			continue
+		}
+		if len(r.inDoubt) == 0 {
+			finishes, err := t.finishes(ctx, r.unfinished)
+			return &resolution{ends: r.ends, finishes: finishes}, err
+		}
+		byRoot := map[uint32]map[uint64]bool{}
+		for _, s := range r.inDoubt {
+			root := r.root(s.partition)
+			if byRoot[root] == nil {
+				byRoot[root] = map[uint64]bool{}
+			}
+			byRoot[root][s.txn] = false
+		}
+		for root, txns := range byRoot {
+			if int(root) >= len(t.manifest.Partitions) {
+				return nil, damaged(t.manifest.Name, "the log after it lacks the split that created partition %d", root)
+			}
+			if err := execute(ctx, int(root), txns); err != nil {
+				return nil, err
+			}
+			maps.Copy(r.executed, txns)
+		}
+	}
+}
+
+// validSteps returns a filter for the steps that follow the backup without a gap and were not overwritten in a later term.
+func (t *trail) validSteps() func(*step) bool {
+	type bounds struct {
+		after, last uint64
+		byTerm      map[uint64]uint64
+	}
+	valid := map[uint32]bounds{}
+	for partition, parts := range t.parts {
+		after, _ := t.begins(partition)
+		last, _, _ := t.cover.from(partition, after, 0)
+		valid[partition] = bounds{after, last, validThrough(parts)}
+	}
+	return func(s *step) bool {
+		b := valid[s.partition]
+		return s.index > b.after && s.index <= min(b.last, b.byTerm[s.term])
+	}
+}
+
+// finishes returns, by partition, the batches that complete unfinished transactions. Their commands are in the DECIDE entries,
+// which are downloaded again because few of them are needed.
+func (t *trail) finishes(ctx context.Context, open []unfinished) (map[uint32][][]byte, error) {
+	slices.SortFunc(open, func(a, b unfinished) int {
+		return cmp.Or(cmp.Compare(a.decide.time, b.decide.time), cmp.Compare(a.decide.txn, b.decide.txn))
+	})
+	byObject := map[uint32]map[uint64][]int{}
+	for i, u := range open {
+		if byObject[u.decide.object] == nil {
+			byObject[u.decide.object] = map[uint64][]int{}
+		}
+		byObject[u.decide.object][u.decide.txn] = append(byObject[u.decide.object][u.decide.txn], i)
+	}
+	batches := make([][]byte, len(open))
+	for object, byTxn := range byObject {
+		err := t.eachStepIn(ctx, t.objects[object], func(s step, batch []byte, args [][]byte) {
+			if s.kind != stepDecide {
+				return
+			}
+			for _, i := range byTxn[s.txn] {
+				batches[i] = finishBatch(&open[i], int(batch[0]), args)
+			}
+		})
+		if err != nil {
+			return nil, fmt.Errorf("read the decision of a transaction: %w", err)
+		}
+	}
+	finishes := map[uint32][][]byte{}
+	for i, u := range open {
+		if batches[i] == nil {
+			return nil, damaged(t.manifest.Name, "entry %d of partition %d has no commands for partition %d",
+				u.decide.index, u.decide.partition, u.lock.partition)
+		}
+		finishes[u.lock.partition] = append(finishes[u.lock.partition], batches[i])
+	}
+	return finishes, nil
+}
+
+// finishBatch returns a batch with the participant's FINISH, or nil if the DECIDE has none for it.
+func finishBatch(u *unfinished, format int, decide [][]byte) []byte {
+	for _, order := range ordersOf(decide) {
+		if firstKeySum(order) == u.lock.key {
+			batch := command.AppendBatchHeader(nil, 0, u.decide.txn, int64(max(u.decide.time, u.lock.time)))
+			command.SetFormat(batch, format)
+			return command.AppendCommand(batch, order)
+		}
+	}
+	return nil
+}
+
+func (t *trail) eachStepIn(ctx context.Context, object string, visit func(s step, batch []byte, args [][]byte)) error {
+	index, r, err := openLog(ctx, t.bucket, object)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	for _, p := range index.Parts {
+		packed, err := io.ReadAll(io.LimitReader(r, p.Size))
+		if err != nil {
+			return err
+		}
+		_ = eachStep(p, bytes.NewReader(packed), visit) // the caller notices if a damaged part had what it needs
+	}
+	return nil
+}
