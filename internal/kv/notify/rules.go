@@ -67,10 +67,10 @@ var rules = map[string]rule{
 	"zmpop": takesFrom(zset, "MIN", "zpopmin", "zpopmax"), "bzmpop": takesFrom(zset, "MIN", "zpopmin", "zpopmax"),
 	"georadius": puts(zset, "georadiusstore"), "georadiusbymember": puts(zset, "georadiusstore"),
 
-	"hmset": puts(hash, "hset"), "hsetnx": puts(hash, "hset"), "hsetex": puts(hash, "hset"),
+	"hmset": puts(hash, "hset"), "hsetnx": puts(hash, "hset"), "hsetex": setsFields,
 	"hdel": takes(hash, "hdel"), "hgetdel": takes(hash, "hdel"),
-	"hpexpire": takes(hash, "hexpire"), "hexpireat": takes(hash, "hexpire"), "hpexpireat": takes(hash, "hexpire"), "hexpire": takes(hash, "hexpire"),
-	"hgetex": takes(hash, "hexpire"),
+	"hpexpire": expiresFields, "hexpireat": expiresFields, "hpexpireat": expiresFields, "hexpire": expiresFields,
+	"hgetex": getsFields,
 
 	"xadd": addsEntry, "xack": silent,
 	"xreadgroup": reads, "xclaim": reads, "xautoclaim": reads,
@@ -191,7 +191,7 @@ func ends(class Classes, later, never string) rule {
 // expires is for what has expired: keys, or fields of hashes.
 func expires(x *execution) {
 	for _, k := range x.keys {
-		if k.Kind == store.ChangeExpire {
+		if k.Kind == store.ChangeExpire && k.Expires != 0 && k.Expires <= x.context.Now {
 			x.tell(k.Key, expired, "expired")
 		} else {
 			x.take(k.Key, hash, "hexpired")

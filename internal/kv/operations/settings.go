@@ -35,3 +35,31 @@ var setSettingSpec = &command.Spec{
 		r.OK()
 	},
 }
+
+// GetSettings returns the command that reads the settings of the cluster. SettingsIn decodes its reply.
+func GetSettings() (*command.Spec, [][]byte) {
+	return getSettingsSpec, [][]byte{[]byte(getSettingsSpec.Name)}
+}
+
+// RINGKV.SETTINGS: the names and values of all stored settings, alternating.
+var getSettingsSpec = &command.Spec{
+	Name: "ringkv.settings", Arity: 1, Format: 5,
+	Flags: command.ReadOnly | command.Internal, Scope: command.Key,
+	Run: func(c *command.Context, _ [][]byte, r *command.Reply) {
+		r.Array(2 * c.Store.Documents(store.Settings))
+		for name, value := range c.Store.EachDocument(store.Settings) {
+			r.BulkString(name)
+			r.Bulk(value)
+		}
+	},
+}
+
+// SettingsIn returns the settings in a reply to GetSettings, or false if the reply is an error.
+func SettingsIn(reply []byte) (map[string]string, bool) {
+	parts, ok := command.Elements(reply)
+	settings := map[string]string{}
+	for i := 0; i+1 < len(parts); i += 2 {
+		settings[string(command.BulkText(parts[i]))] = string(command.BulkText(parts[i+1]))
+	}
+	return settings, ok
+}

@@ -10,7 +10,7 @@ import (
 // cannot use them.
 var Commands = []*command.Spec{
 	readSpec, writeSpec, deleteSpec, writeOnceSpec, deleteOnceSpec, scanSpec, changesSpec, keyspaceSpec, getUsersSpec, setUsersSpec,
-	getElementsSpec, changeElementsSpec, deleteElementsSpec, setSettingSpec,
+	getElementsSpec, changeElementsSpec, deleteElementsSpec, setSettingSpec, getSettingsSpec,
 }
 
 var (

@@ -107,6 +107,18 @@ func configGet(c *conn, args [][]byte, r *command.Reply) {
 			}
 		}
 	}
+	fromLeader := func(r *command.Reply) {
+		c.server.readShared(found)
+		addSettings(found, r)
+	}
+	if c.server.canReadShared(found) && c.answerLater(r, fromLeader) {
+		c.group.alone = true
+		return
+	}
+	addSettings(found, r)
+}
+
+func addSettings(found []Setting, r *command.Reply) {
 	r.Map(len(found))
 	for _, s := range found {
 		r.BulkString(s.Name)
@@ -138,7 +150,7 @@ func configSet(c *conn, args [][]byte, r *command.Reply) {
 			return
 		}
 		do, share, problem := s.change(name, value, was)
-		if share != nil && value != was {
+		if share != nil && (value != was || !c.isPart(r) && s.canShare()) { // was may be stale
 			shared = append(shared, *share)
 		}
 		if name == "requirepass" && s.options.Access != nil {

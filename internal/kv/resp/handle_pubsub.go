@@ -194,12 +194,12 @@ func pubsub(c *conn, args [][]byte, r *command.Reply) {
 	own := s.subscriptions.About(question)
 	if !c.port.cluster && s.options.Messages != nil {
 		if c.answerLater(r, func(r *command.Reply) {
-			answerAbout(question, append(s.options.Messages.AskSubscribers(question), own), r)
+			c.answerAbout(question, append(s.options.Messages.AskSubscribers(question), own), r)
 		}) {
 			return
 		}
 	}
-	answerAbout(question, [][]byte{own}, r)
+	c.answerAbout(question, [][]byte{own}, r)
 }
 
 // About implements node.Subscribers. The answer is an array of names, or of numbers of clients; empty if
@@ -237,7 +237,7 @@ func (s *subscriptions) About(question [][]byte) []byte {
 }
 
 // answerAbout makes one reply of what the nodes have answered.
-func answerAbout(question, answers [][]byte, r *command.Reply) {
+func (c *conn) answerAbout(question, answers [][]byte, r *command.Reply) {
 	if word := strings.ToLower(string(question[0])); strings.HasSuffix(word, "numsub") {
 		clients := make([]int64, len(question)-1)
 		for _, answer := range answers {
@@ -264,6 +264,7 @@ func answerAbout(question, answers [][]byte, r *command.Reply) {
 		r.Int(int64(len(names)))
 		return
 	}
+	maps.DeleteFunc(names, func(name string, _ struct{}) bool { return c.hidesChannel(name) })
 	r.Array(len(names))
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		r.BulkString(name)

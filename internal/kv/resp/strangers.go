@@ -52,6 +52,7 @@ func (s *Server) forgetLoggedIn() {
 // learn of their new rights with their next command.
 func (s *Server) usersChanged(now *access.Users) {
 	for _, c := range s.connections() {
+		c.flushBroadcastCache()
 		if login := c.login.Load(); login != nil && now.Current(login) == nil && !c.changing.Load() {
 			c.wire.Close()
 		} else if user := c.userNow(); c.monitors.Load() && (user == nil || !maySee(user)) {

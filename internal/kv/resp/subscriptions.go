@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/notify"
 )
 
 // listening is a way to subscribe.
@@ -170,12 +171,12 @@ func (s *subscriptions) Deliver(m command.Message) (clients int) {
 		how = toShard
 	}
 	if t := s.topics[how][string(m.Channel)]; t != nil {
-		clients = t.give(pushOf([]byte(messageWords[how]), m.Channel, m.Text))
+		clients = t.give(m, pushOf([]byte(messageWords[how]), m.Channel, m.Text))
 	}
 	if !m.Sharded {
 		for _, t := range s.topics[toPattern] {
 			if command.GlobMatchWithin(t.name, m.Channel, maxPatternSteps) {
-				clients += t.give(pushOf([]byte(messageWords[toPattern]), t.name, m.Channel, m.Text))
+				clients += t.give(m, pushOf([]byte(messageWords[toPattern]), t.name, m.Channel, m.Text))
 			}
 		}
 	}
@@ -183,11 +184,15 @@ func (s *subscriptions) Deliver(m command.Message) (clients int) {
 	return clients
 }
 
-func (t *topic) give(message []byte) (clients int) {
+func (t *topic) give(m command.Message, push []byte) (clients int) {
+	key, namesKey := notify.KeyOf(m)
 	for _, c := range t.clients {
-		c.push(message)
+		if !namesKey || c.mayKnow(key) {
+			c.push(push)
+			clients++
+		}
 	}
-	return len(t.clients)
+	return clients
 }
 
 // pushOf returns a push of strings.

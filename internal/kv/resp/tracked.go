@@ -122,6 +122,11 @@ const invalidationChannel = "__redis__:invalidate"
 
 // tell has the client forget keys; nil: all. Any goroutine may call it.
 func (t *tracked) tell(keys []string) {
+	if t.broadcast && keys != nil {
+		if keys = t.conn.knowable(keys); len(keys) == 0 {
+			return
+		}
+	}
 	to, s := t.conn, t.conn.server
 	if t.redirect != 0 {
 		s.mu.Lock()

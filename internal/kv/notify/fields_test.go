@@ -1,0 +1,46 @@
+package notify_test
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/catalog/catalogtest"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/notify"
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
+
+// The file has commands, each followed by the events that Redis 8.8 published for it. RINGKV.EXPIRE stands for a pause
+// in which active expiry runs.
+func TestHashFieldEventsAreThoseOfRedis(t *testing.T) {
+	recorded, err := os.ReadFile("testdata/field_events.txt")
+	require.NoError(t, err)
+	c := catalogtest.NewContext()
+	c.Table = catalog.Commands
+	c.Store.PutDocument(store.Settings, notify.Setting, []byte("EAn"))
+	var got strings.Builder
+	for line := range strings.Lines(string(recorded)) {
+		if strings.HasPrefix(line, "\t") {
+			continue
+		}
+		if strings.HasPrefix(line, "RINGKV.EXPIRE") {
+			c.Now += 600
+		}
+		got.WriteString(line)
+		args := catalogtest.Args(strings.TrimSpace(line))
+		var teller notify.Teller
+		teller.Begin(c)
+		c.Execute(catalog.Commands.Executable(args), args, new(command.Reply))
+		teller.End()
+		for _, m := range c.Messages {
+			fmt.Fprintf(&got, "\t%s %s\n", strings.TrimPrefix(string(m.Channel), "__keyevent@0__:"), m.Text)
+		}
+		c.Messages = nil
+	}
+	require.Equal(t, string(recorded), got.String())
+}

@@ -1,0 +1,32 @@
+package resp
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
+)
+
+func TestKeyspaceNotificationsNameOnlyReadableKeys(t *testing.T) {
+	s, address := start(t, newFake(), Options{Access: keep(t, "cart on >pw ~cart:* %W~log &* +@all")})
+	limited, admin, asker := dial(t, address), dial(t, address), dial(t, address)
+	limited.do("AUTH cart pw", "+OK\r\n")
+	limited.do("PSUBSCRIBE *", "*3\r\n$10\r\npsubscribe\r\n$1\r\n*\r\n:1\r\n")
+	admin.do("SUBSCRIBE __keyspace@0__:secret", "*3\r\n$9\r\nsubscribe\r\n$21\r\n__keyspace@0__:secret\r\n:1\r\n")
+	deliver := func(channel, text string) int {
+		return s.subscriptions.Deliver(command.Message{Channel: []byte(channel), Text: []byte(text)})
+	}
+	require.Equal(t, 1, deliver("__keyspace@0__:secret", "set"), "only the administrator")
+	require.Zero(t, deliver("__keyevent@3__:set", "secret"))
+	require.Zero(t, deliver("__keyspace@0__:log", "set"))
+	require.Zero(t, deliver("__keyspace@0__:x__:cart:1", "set"))
+	require.Equal(t, 1, deliver("__keyevent@0__:set", "cart:1"))
+	limited.expect("*4\r\n$8\r\npmessage\r\n$1\r\n*\r\n$18\r\n__keyevent@0__:set\r\n$6\r\ncart:1\r\n")
+	require.Equal(t, 1, deliver("__keyspace@0__:cart:1", "set"))
+	require.Equal(t, 1, deliver("news", "secret"))
+
+	asker.do("PUBSUB CHANNELS", "*1\r\n$21\r\n__keyspace@0__:secret\r\n")
+	asker.do("AUTH cart pw", "+OK\r\n")
+	asker.do("PUBSUB CHANNELS", "*0\r\n")
+}
