@@ -102,11 +102,17 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/kv/vfs
           deny: *ours
+        budget:
+          list-mode: lax
+          files: ["**/internal/kv/budget/**"]
+          allow: [github.com/ringkv/ringkv/internal/kv/budget]
+          deny: *ours
         command:
           list-mode: lax
           files: ["**/internal/kv/command/**", "!$test"] # its tests look at all commands
           allow:
             - github.com/ringkv/ringkv/internal/kv/command
+            - github.com/ringkv/ringkv/internal/kv/budget
             - github.com/ringkv/ringkv/internal/kv/keyspace
             - github.com/ringkv/ringkv/internal/kv/ring # what slot a key is in
             - github.com/ringkv/ringkv/internal/kv/store
@@ -198,6 +204,7 @@ linters:
           files: ["**/internal/kv/tracking/**", "!$test"] # its tests have a partition
           allow:
             - github.com/ringkv/ringkv/internal/kv/tracking
+            - github.com/ringkv/ringkv/internal/kv/budget
             - github.com/ringkv/ringkv/internal/kv/command
             - github.com/ringkv/ringkv/internal/kv/operations
             - github.com/ringkv/ringkv/internal/kv/ring
@@ -233,6 +240,7 @@ linters:
           files: ["**/internal/kv/node/**"]
           allow:
             - github.com/ringkv/ringkv/internal/kv/node
+            - github.com/ringkv/ringkv/internal/kv/budget
             - github.com/ringkv/ringkv/internal/kv/access
             - github.com/ringkv/ringkv/internal/kv/backup
             - github.com/ringkv/ringkv/internal/kv/bucket
@@ -254,6 +262,7 @@ linters:
           files: ["**/internal/kv/resp/**"]
           allow:
             - github.com/ringkv/ringkv/internal/kv/resp
+            - github.com/ringkv/ringkv/internal/kv/budget
             - github.com/ringkv/ringkv/internal/kv/access
             - github.com/ringkv/ringkv/internal/kv/cluster # how users are changed
             - github.com/ringkv/ringkv/internal/kv/catalog
@@ -275,6 +284,7 @@ linters:
           files: ["**/internal/kv/rpc/**"]
           allow:
             - github.com/ringkv/ringkv/internal/kv/rpc
+            - github.com/ringkv/ringkv/internal/kv/budget
             - github.com/ringkv/ringkv/internal/kv/access
             - github.com/ringkv/ringkv/internal/kv/backup # what nodes ask each other for them
             - github.com/ringkv/ringkv/internal/kv/bucket # where its tests have some

@@ -28,6 +28,9 @@ func loggedReadSpec(name string, format int, accepts func(*Spec, [][]byte) bool)
 	}
 }
 
+// IsLoggedRead reports whether the command is a read that goes through the log.
+func (s *Spec) IsLoggedRead() bool { return s.Name == "ringkv.among" || s.Name == "ringkv.amongany" }
+
 // isSingleKeyRead reports whether a call reads exactly one key, its first argument, and never blocks.
 func (s *Spec) isSingleKeyRead(args [][]byte) bool {
 	return s.Flags&(ReadOnly|Internal) == ReadOnly && s.Wait == nil && s.FirstKey == 1 && len(s.KeySpecs) == 1 &&

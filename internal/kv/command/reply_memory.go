@@ -194,7 +194,7 @@ func (c *Call) finishRead(ctx *Context) {
 
 // isDispensable tells whether the reply to a command can be had again, so that nothing is lost if an error replaces it.
 func (s *Spec) isDispensable() bool {
-	return !s.IsWrite() || s.Name == "getex" || s.Name == "ringkv.among"
+	return !s.IsWrite() || s.Name == "getex" || s.IsLoggedRead()
 }
 
 // ExecuteWithin is Execute for one command of a transaction. Inside a write, an error replaces a reply that does not fit.

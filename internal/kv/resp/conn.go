@@ -94,6 +94,9 @@ type conn struct {
 	open    atomic.Int32
 	endCall func(*command.Call) // ended, so that a call allocates nothing
 
+	backpressure backpressure
+	requests     requestMemory
+
 	proto    uint8
 	readAny  bool
 	closing  bool          // after the replies that are under way
@@ -158,6 +161,7 @@ func newConn(s *Server, socket net.Conn) *conn {
 	}
 	c.endCall = func(*command.Call) { c.ended() }
 	c.about.proto = 2
+	c.openHolds()
 	c.shard = s.stats.shard(c.id)
 	c.active.Store(c.since.UnixNano())
 	c.waiting.Store(true)
@@ -247,6 +251,12 @@ func (c *conn) endRound() need {
 	if c.closing || c.server.draining.Load() {
 		return needEnd
 	}
+	if n := c.reserveInput(); n != nothing {
+		return n
+	}
+	if c.group.err != nil {
+		return c.proceed()
+	}
 	return needInput
 }
 
@@ -331,13 +341,17 @@ const (
 // client is still sending is read and dropped, for closing a socket with unread bytes
 // would take the answer back.
 func (c *conn) refuse() {
-	c.server.stats.protocolErrors.Add(1)
+	kind, isOverBudget := "OOM ", errors.As(c.group.err, new(overBudget))
+	if !isOverBudget {
+		kind = "ERR "
+		c.server.stats.protocolErrors.Add(1)
+	}
 	r := command.Reply{Buf: c.out, Proto: c.proto}
-	r.Error("ERR " + c.group.err.Error())
+	r.Error(kind + c.group.err.Error())
 	c.out = r.Buf
 	c.rest = c.out
 	c.dropping = lingerNoise
-	if errors.As(c.group.err, new(tooLong)) {
+	if isOverBudget || errors.As(c.group.err, new(tooLong)) {
 		c.dropping = lingerBytes
 	}
 }

@@ -233,6 +233,7 @@ func (c *conn) execute() bool {
 		}
 		c.lastCommand.Store(shown)
 	}
+	c.charge()
 	c.submit(g.remote)
 	return true
 }
@@ -256,6 +257,12 @@ func (c *conn) collect() need {
 		if !call.IsComplete() {
 			g.late = g.collected + 1
 			return c.sendOr(needCalls) // do not keep the client waiting for what is there
+		}
+		if c.backpressure.isStale(call) {
+			if n := c.repeat(call); n != nothing {
+				return n
+			}
+			continue
 		}
 		if g.isOutOfOrder(call) {
 			return c.repeatReads(call)
@@ -325,6 +332,7 @@ func (c *conn) endGroup() {
 			call.Out.Buf = nil
 		}
 	}
+	c.releaseGroup()
 	if g.bytes > windowBytes {
 		c.window = max(1, int(int64(c.window)*windowBytes/int64(g.bytes)))
 	} else {

@@ -17,7 +17,7 @@ func (s *Server) memoryInfo(backend []InfoSection) InfoSection {
 	allocated, active, mapped := heap()
 	resident, total := residentMemory(), machineMemory()
 	known, scriptBytes := s.scripts.Count()
-	return InfoSection{"Memory", []InfoField{
+	return InfoSection{"Memory", append([]InfoField{
 		{"used_memory_human", humanBytes(data)},
 		{"maxmemory_human", humanBytes(limit)},
 		number("used_memory_rss", resident),
@@ -44,7 +44,7 @@ func (s *Server) memoryInfo(backend []InfoSection) InfoSection {
 		number("used_memory_scripts_eval", scriptBytes),
 		number("used_memory_scripts", scriptBytes),
 		{"used_memory_scripts_human", humanBytes(uint64(scriptBytes))},
-	}}
+	}, s.budgetInfo()...)}
 }
 
 // heap returns how many bytes of Go's heap are objects, are in blocks with objects, and are taken

@@ -62,11 +62,13 @@ func (m *monitors) remove(c *conn) {
 func (m *monitors) tell(of *conn, line []byte, ofScript bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
+	shared := of.server.newMessage(line)
+	defer shared.release()
 	for c, to := range m.clients {
 		if c == of {
 			continue
 		}
-		c.push(line)
+		c.pushShared(shared)
 		if ofScript && to.knows.CompareAndSwap(false, true) {
 			when, _, _ := bytes.Cut(line, []byte{' '})
 			c.push(append(bytes.Clone(when), " [0 lua] \"what scripts call is not shown\"\r\n"...))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/access"
+	"github.com/ringkv/ringkv/internal/kv/budget"
 )
 
 // Options make a Server. Zero values mean the defaults.
@@ -30,10 +31,12 @@ type Options struct {
 	// MaxRequestBytes is the longest command; default four times MaxBulkBytes.
 	MaxRequestBytes int
 	// MaxOutputBytes is how much the replies to commands that are executed at
-	// the same time may take before the client is cut off; default 256 MiB.
-	// Usually they are kept near 1 MiB by executing fewer at a time; beyond it
-	// gets who asks for many large values after many small ones.
+	// the same time may take before the client is cut off; default no limit, as in Redis.
 	MaxOutputBytes int
+	// Budget bounds the memory of all requests, replies and messages; nil: one without a limit.
+	Budget *budget.Budget
+	// StallTimeout is how long a client may hold memory without reading or sending while others wait for it; default 10 s.
+	StallTimeout time.Duration
 	// IdleTimeout is how long a client may be silent that has no subscriptions; 0: for ever.
 	IdleTimeout time.Duration
 	// WriteTimeout is how long a client may take none of its replies before it is
@@ -62,8 +65,11 @@ func (o Options) withDefaults() Options {
 	if o.MaxRequestBytes == 0 {
 		o.MaxRequestBytes = 4 * o.MaxBulkBytes
 	}
-	if o.MaxOutputBytes == 0 {
-		o.MaxOutputBytes = 256 << 20
+	if o.Budget == nil {
+		o.Budget = budget.New(0, nil)
+	}
+	if o.StallTimeout == 0 {
+		o.StallTimeout = 10 * time.Second
 	}
 	if o.WriteTimeout == 0 {
 		o.WriteTimeout = time.Minute

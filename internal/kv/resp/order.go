@@ -23,6 +23,7 @@ type ordering struct {
 	writes      bool // the group's calls go through the log
 	barrier     bool // it has a command that may concern any key, and therefore no other
 	loggedReads int  // since its latest write
+	values      int  // calls that go through the log and may return stored values; see hasEnoughValues
 	// newest has the highest revision that a collected read has seen in each partition.
 	newest []command.Position
 	// repeated is the call from which reads were last executed again. It began after all earlier ones had ended.
@@ -46,13 +47,16 @@ func (c *conn) asLoggedRead(spec *command.Spec, args [][]byte) (*command.Spec, [
 // conflicts reports whether a command must wait for the group so far to complete.
 func (c *conn) conflicts(spec *command.Spec, args [][]byte) bool {
 	g := &c.group
-	return len(g.remote) > 0 && (g.barrier || g.writes != spec.IsWrite() || c.isBarrier(spec, args))
+	return len(g.remote) > 0 && (g.barrier || g.writes != spec.IsWrite() || c.isBarrier(spec, args) || c.hasEnoughValues())
 }
 
 // order adds the group's newest call to its ordering.
 func (c *conn) order(call *command.Call) {
 	g := &c.group
 	g.writes, g.barrier = call.Spec.IsWrite(), c.isBarrier(call.Spec, call.Args)
+	if g.writes && c.server.returnsValues[call.Spec.ID] {
+		g.values++
+	}
 	if len(g.remote) > 1 {
 		call.Ordered = true
 		if !g.writes {
@@ -84,9 +88,11 @@ func (o *ordering) isOutOfOrder(call *command.Call) bool {
 func (c *conn) repeatReads(from *command.Call) need {
 	g := &c.group
 	if c.open.Load() == 0 {
-		calls := g.remote[slices.Index(g.remote, from):]
+		calls := g.remote[slices.Index(g.remote, from) : len(g.remote)-len(c.backpressure.stale)] // the stale ones follow later
 		for _, call := range calls {
+			call.Allowance().Restart()
 			call.Repeat()
+			call.Charge(&c.backpressure.account, true)
 		}
 		g.repeated = from
 		c.submit(calls)

@@ -59,23 +59,62 @@ func newParser(maxBulk, maxRequest int) parser {
 // become invalid. The buffer grows with what has arrived, never with what has been
 // announced.
 func (p *parser) room() []byte {
-	rest := len(p.buf) - p.start
+	p.shrink()
+	if size := p.nextSize(); size > cap(p.buf) {
+		p.moveTo(make([]byte, 0, size))
+	} else if p.start > 0 {
+		p.moveTo(p.buf[:0])
+	}
+	return p.buf[len(p.buf):cap(p.buf)]
+}
+
+// moveTo moves what has not been parsed to the beginning of a buffer.
+func (p *parser) moveTo(buf []byte) {
+	p.buf = append(buf, p.buf[p.start:]...)
+	p.next -= p.start
+	p.start = 0
+}
+
+// shrink gives back the memory of a big request that is over. All arguments that command returned become invalid.
+func (p *parser) shrink() {
 	if p.left == 0 && cap(p.spans) > keepArgs {
 		p.spans = nil
 	}
-	filled := len(p.buf) == cap(p.buf) // the client sends more than there is room for
-	switch {
-	case cap(p.buf) > keepReadBuffer && rest < minReadBuffer/2:
-		p.buf = append(make([]byte, 0, minReadBuffer), p.buf[p.start:]...)
-	case filled && cap(p.buf) < keepReadBuffer || cap(p.buf)-rest < minReadBuffer/4:
-		grown := make([]byte, 0, max(minReadBuffer, min(2*cap(p.buf), keepReadBuffer), 2*rest))
-		p.buf = append(grown, p.buf[p.start:]...)
-	case p.start > 0:
-		p.buf = p.buf[:copy(p.buf, p.buf[p.start:])]
+	if cap(p.buf) > keepReadBuffer && len(p.buf)-p.start < minReadBuffer/2 {
+		p.moveTo(make([]byte, 0, minReadBuffer))
 	}
-	p.next -= p.start
-	p.start = 0
-	return p.buf[len(p.buf):cap(p.buf)]
+}
+
+// nextSize returns the size of the buffer for the next read.
+func (p *parser) nextSize() int {
+	rest := len(p.buf) - p.start
+	filled := len(p.buf) == cap(p.buf) // the client sends more than there is room for
+	if (!filled || cap(p.buf) >= keepReadBuffer) && cap(p.buf)-rest >= minReadBuffer/4 {
+		return cap(p.buf)
+	}
+	size := max(minReadBuffer, min(2*cap(p.buf), keepReadBuffer), 2*rest)
+	if end := p.announced() + minReadBuffer; p.bulk > keepReadBuffer && p.bulk >= rest/2 && end <= 2*size {
+		return end // the request is mostly this argument, so it is likely to end with it
+	}
+	return size
+}
+
+// announced returns how long the command is that is being parsed, as far as that is known.
+func (p *parser) announced() int {
+	if p.left > 0 && p.bulk >= 0 {
+		return max(p.next+p.bulk+2, len(p.buf)) - p.start
+	}
+	return len(p.buf) - p.start
+}
+
+// expected returns the known length of the command that is being parsed, and the size of the buffer that it is going to
+// need. The argument that is announced counts only when its beginning has filled an ordinary buffer.
+func (p *parser) expected() (bytes, buffer int) {
+	if buffer = p.nextSize(); buffer <= keepReadBuffer {
+		return 0, buffer
+	}
+	bytes = p.announced()
+	return bytes, max(buffer, bytes+minReadBuffer)
 }
 
 // filled says how many bytes were read into the room.

@@ -52,6 +52,10 @@ type Server struct {
 	running   sync.WaitGroup // connections and the monitor
 	stop      chan struct{}  // closed when the server stops
 
+	returnsValues []bool       // by spec ID; see hasEnoughValues
+	keptReplies   atomic.Int64 // bytes of the reply buffers that connections keep between groups
+	shedding      sync.Mutex   // held by shedBacklog
+
 	mu        sync.Mutex
 	listeners map[net.Listener]struct{}
 	conns     map[uint64]*conn
@@ -79,8 +83,11 @@ func New(o Options) *Server {
 	for _, name := range namingCommands {
 		s.handlers[name.ID] = tellNames
 	}
+	s.returnsValues = writesThatReturnValues()
 	s.audit = s.options.Audit
-	s.tracker = trackedBy(s.options.Backend)
+	if s.tracker = trackedBy(s.options.Backend); s.tracker != nil {
+		s.tracker.ChargeTo(s.options.Budget)
+	}
 	if s.options.Access != nil {
 		s.options.Access.OnUsers(s.usersChanged)
 	}
@@ -208,6 +215,7 @@ func (s *Server) left(c *conn) {
 	c.stopTracking()
 	s.subscriptions.endAll(c)
 	s.monitors.remove(c)
+	c.closeHolds()
 	if !s.noStranger(c) && c.isAnonymous() {
 		s.stats.anonymousLeft.Add(1)
 	}
@@ -294,6 +302,7 @@ func (s *Server) monitor() {
 		now := time.Now()
 		s.stats.sample(now)
 		s.forgetLoggedIn()
+		s.closeStalled(now)
 		idle := time.Duration(s.idleTimeout.Load())
 		for _, c := range s.connections() {
 			if since := c.writingSince.Load(); since != 0 && now.Sub(time.Unix(0, since)) > s.options.WriteTimeout {

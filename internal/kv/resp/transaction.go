@@ -19,6 +19,9 @@ type transaction struct {
 	queue []queued
 	keyed command.Transaction
 	bytes int
+	// overhead is the memory that the commands take besides their bytes; overBudget, if set, is why they were dropped.
+	overhead   int64
+	overBudget error
 	// proto is the protocol version that holds after the commands so far, database that of the next one.
 	proto    uint8
 	database int
@@ -90,6 +93,11 @@ func (c *conn) queue(spec *command.Spec, args [][]byte, r *command.Reply) {
 	}
 	if t.bytes > c.server.options.MaxRequestBytes {
 		r.Error("ERR the transaction is too big, its commands may have " + strconv.Itoa(c.server.options.MaxRequestBytes) + " bytes")
+		t.refused = true
+		return
+	}
+	if err := c.reserveQueue(t, len(args)); err != nil {
+		r.Error("OOM " + err.Error())
 		t.refused = true
 		return
 	}
@@ -266,9 +274,9 @@ func (c *conn) executed(t *transaction, keyed [][]byte, proto uint8, r *command.
 		c.countQueued(t, keyed)
 		return // it is the reply already
 	}
-	out := command.Reply{Proto: proto}
+	out := command.Reply{Buf: make([]byte, 0, len(r.Buf)+replySlack), Proto: proto}
 	c.finishTransaction(t, keyed, &out)
-	r.Buf = append(r.Buf[:0], out.Buf...)
+	r.Take(out.Buf)
 }
 
 // finishTransaction executes what concerns the connection and adds the reply of

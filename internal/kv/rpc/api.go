@@ -16,6 +16,7 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
 	"github.com/ringkv/ringkv/internal/kv/access"
+	"github.com/ringkv/ringkv/internal/kv/budget"
 )
 
 // newAPI serves the public API of a node:
@@ -29,9 +30,14 @@ func newAPI(s *service) http.Handler {
 	if s.access, _ = s.backend.(access.Keeper); s.access != nil {
 		s.access.OnUsers(func(*access.Users) { s.rules.send() })
 	}
-	path, kv := kvv1connect.NewKVHandler(s, connect.WithReadMaxBytes(maxRequestBytes), connect.WithInterceptors(noted{}))
+	memory := budget.New(0, nil)
+	if b, ok := s.backend.(budgeted); ok {
+		memory = b.Budget()
+	}
+	path, kv := kvv1connect.NewKVHandler(s, connect.WithReadMaxBytes(maxRequestBytes), connect.WithInterceptors(noted{}),
+		countingCodecs(), budgetedGzip(memory))
 	plain := &rest{service: s}
-	api := s.guarded(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	api := s.guarded(withinBudget(memory, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, path) {
 			if strings.HasPrefix(r.Header.Get("Content-Type"), "application/json") {
 				r.Body = body{withoutMark(r.Body), r.Body}
@@ -40,7 +46,7 @@ func newAPI(s *service) http.Handler {
 			return
 		}
 		plain.ServeHTTP(w, r)
-	}))
+	})))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/openapi.yaml" && (r.Method == http.MethodGet || r.Method == http.MethodHead) {
 			w.Header().Set("Content-Type", "application/yaml")

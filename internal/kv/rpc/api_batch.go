@@ -34,9 +34,13 @@ func (s *service) Batch(ctx context.Context, r *kvv1.BatchRequest) (*kvv1.BatchR
 		return nil, err
 	}
 	pending := make([]pendingCall, len(b.groups))
+	memory := memoryOf(ctx)
+	defer memory.limitResponse()
 	for i, g := range b.groups {
 		spec, args := b.command(g)
-		pending[i] = s.submit(ctx, spec, args, 0)
+		call := prepare(ctx, spec, args, 0)
+		memory.charge(call, false)
+		pending[i] = s.send(ctx, call)
 	}
 	out := &kvv1.BatchResponse{Atomic: len(b.groups) == 1, Results: make([]*kvv1.OperationResult, len(b.ops))}
 	for i, g := range b.groups {

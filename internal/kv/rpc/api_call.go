@@ -34,7 +34,12 @@ func prepare(ctx context.Context, spec *command.Spec, args [][]byte, consistency
 
 // submit sends a command on its way.
 func (s *service) submit(ctx context.Context, spec *command.Spec, args [][]byte, consistency kvv1.Consistency) pendingCall {
-	call, client := prepare(ctx, spec, args, consistency), &command.Client{}
+	return s.send(ctx, prepare(ctx, spec, args, consistency))
+}
+
+// send is submit for a call that was prepared.
+func (s *service) send(ctx context.Context, call *command.Call) pendingCall {
+	client := &command.Client{}
 	call.Client = client
 	span := s.traceCommand(ctx, call)
 	s.backend.Submit([]*command.Call{call})

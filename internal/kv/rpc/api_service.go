@@ -56,7 +56,9 @@ func (s *service) Get(ctx context.Context, r *kvv1.GetRequest) (*kvv1.GetRespons
 	if err != nil {
 		return nil, err
 	}
-	item, err := s.get(ctx, key, r.GetConsistency())
+	defer memoryOf(ctx).limitResponse()
+	spec, args := operations.ReadArgs(key)
+	item, err := s.read(ctx, spec, args, r.GetConsistency()).item(key)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +68,12 @@ func (s *service) Get(ctx context.Context, r *kvv1.GetRequest) (*kvv1.GetRespons
 // get reads a key, whoever calls.
 func (s *service) get(ctx context.Context, key []byte, consistency kvv1.Consistency) (*kvv1.KeyValue, *connect.Error) {
 	spec, args := operations.ReadArgs(key)
-	results, err := s.submit(ctx, spec, args, consistency).results(1)
+	return s.submit(ctx, spec, args, consistency).item(key)
+}
+
+// item waits for the result of reading a key.
+func (p pendingCall) item(key []byte) (*kvv1.KeyValue, *connect.Error) {
+	results, err := p.results(1)
 	if err != nil {
 		return nil, err
 	}

@@ -251,7 +251,7 @@ func (h *rest) putElements(r *http.Request, key []byte) (any, *connect.Error) {
 // elementsInBody reads what getElements answers, or a line of a list.
 func elementsInBody(r *http.Request) (*kvv1.PutElementsRequest, *connect.Error) {
 	var body listed
-	in := json.NewDecoder(http.MaxBytesReader(nil, r.Body, maxRequestBytes))
+	in := json.NewDecoder(&countedJSON{Reader: http.MaxBytesReader(nil, r.Body, maxRequestBytes)})
 	in.DisallowUnknownFields()
 	err := in.Decode(&body)
 	if err == nil && in.More() {
@@ -260,8 +260,11 @@ func elementsInBody(r *http.Request) (*kvv1.PutElementsRequest, *connect.Error) 
 	if errors.Is(err, io.EOF) {
 		err = errors.New("it is empty")
 	}
+	if errors.Is(err, errTooManyListed) {
+		return nil, invalid("%v", err)
+	}
 	if err != nil {
-		return nil, invalid(`the body: %v: send such as {"type":"hash","elements":[{"name":"colour","value":"red"}]}`, err)
+		return nil, bodyError(err, invalid(`the body: %v: send such as {"type":"hash","elements":[{"name":"colour","value":"red"}]}`, err))
 	}
 	if r.Method == http.MethodPut && (body.Continued || body.Page != "") {
 		return nil, invalid("the body is a part of a longer collection: PUT the first one without page, and POST the others")

@@ -42,7 +42,7 @@ func (h *rest) put(w http.ResponseWriter, r *http.Request, key []byte) {
 		return
 	}
 	if rerr != nil {
-		writeError(w, invalid("read the value: %v", rerr))
+		writeError(w, bodyError(rerr, invalid("read the value: %v", rerr)))
 		return
 	}
 	req.Value = value

@@ -48,7 +48,8 @@ func (r *reader) holds() bool { return r.has && r.era == r.client.era && !r.clie
 
 // keep puts back those that are remembered for a key.
 func (t *Tracker) keep(p *partition, key string, readers []reader) {
-	_, was := p.keys[key]
+	before, was := p.keys[key]
+	t.charge(key, before, readers)
 	switch {
 	case len(readers) > 0:
 		p.keys[key] = readers
@@ -201,7 +202,7 @@ func (t *Tracker) doubt(p *partition) {
 
 // makeRoom has keys forgotten by all, any of them, while there are too many.
 func (t *Tracker) makeRoom() {
-	for t.most > 0 && t.keys > t.most && t.dropOne() {
+	for t.isFull() && t.dropOne() {
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/budget"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/operations"
 	"github.com/ringkv/ringkv/internal/kv/ring"
@@ -24,6 +25,7 @@ type Source interface {
 type Tracker struct {
 	source Source
 	start  time.Time
+	budget *budget.Budget // nil: the table is not charged
 
 	mu         sync.Mutex
 	clients    map[*Client]struct{}

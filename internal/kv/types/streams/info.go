@@ -99,13 +99,13 @@ func infoStream(c *command.Context, args [][]byte, r *command.Reply) {
 
 // list adds an array of up to so many replies, which each makes as long as add returns true.
 func list(r *command.Reply, most int64, each func(add func() (more bool), r *command.Reply)) {
-	replies, n := command.Reply{Proto: r.Proto}, int64(0)
+	replies, n := r.Nested(nil), int64(0)
 	each(func() bool {
 		n++
-		return n < most && len(replies.Buf) <= command.MaxReplyBytes
+		return n < most && replies.Len() <= command.MaxReplyBytes
 	}, &replies)
 	r.Array(int(n))
-	r.Buf = append(r.Buf, replies.Buf...)
+	r.Join(&replies)
 }
 
 // addAll adds entries and groups, and up to count of what each of them has.

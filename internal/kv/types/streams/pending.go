@@ -76,7 +76,7 @@ func xPending(c *command.Context, args [][]byte, r *command.Reply) {
 		})
 	}
 	r.Array(int(n))
-	r.Buf = append(r.Buf, found.Buf...)
+	r.Raw(found.Buf)
 }
 
 // sumUp tells how many entries a group has not acknowledged, the first and the last of them, and how many
@@ -107,5 +107,5 @@ func sumUp(s *keyspace.Stream, g *keyspace.Group, r *command.Reply) {
 		return true
 	})
 	r.Array(found)
-	r.Buf = append(r.Buf, consumers.Buf...)
+	r.Raw(consumers.Buf)
 }

@@ -1,0 +1,94 @@
+package budget
+
+import (
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+const mib = 1 << 20
+
+// full returns the budget of 128 MiB of a node whose data is at its limit, and counts its collections.
+func full() (*Budget, *atomic.Int32) {
+	b, collections := New(768*mib, func() uint64 { return 768 * mib }), new(atomic.Int32)
+	b.collect = func() { collections.Add(1) }
+	return b, collections
+}
+
+func holding(t *testing.T, b *Budget, n int64) *Hold {
+	h := new(Hold)
+	h.Init(b, Replies)
+	require.True(t, h.Try(n))
+	return h
+}
+
+func waitFor(h *Hold, n int64) <-chan error {
+	done := make(chan error, 1)
+	h.Wait(n, func(err error) { done <- err })
+	return done
+}
+
+func TestDataAndBudgetFitThePod(t *testing.T) {
+	const pod = 1024 * mib
+	for _, data := range []uint64{0, 300 * mib, 650 * mib, 768 * mib} {
+		capacity := New(pod/4*3, func() uint64 { return data }).Capacity()
+		require.GreaterOrEqual(t, capacity, int64(pod/8))
+		require.LessOrEqual(t, int64(data)+capacity, int64(pod/8*7))
+	}
+	require.Zero(t, New(0, nil).Limit())
+}
+
+func TestLargeReservationsAreServedInOrderAfterACollection(t *testing.T) {
+	b, collections := full()
+	first := holding(t, b, 100*mib)
+	second, third := holding(t, b, 0), holding(t, b, 0)
+	secondDone, thirdDone := waitFor(second, 120*mib), waitFor(third, 20*mib)
+	require.Equal(t, 2, b.Waiting(), "the third would fit, but came later")
+	holding(t, b, mib).Close() // a small one overtakes
+
+	first.Close()
+	require.NoError(t, <-secondDone)
+	require.EqualValues(t, 1, collections.Load(), "what the first had is still resident until then")
+	require.Empty(t, thirdDone)
+	second.ReleaseAll()
+	require.NoError(t, <-thirdDone)
+	third.Close()
+	require.Zero(t, b.Used())
+	require.Zero(t, b.UsedFor(Replies))
+}
+
+func TestRefusals(t *testing.T) {
+	b, _ := full()
+	var refusal *Refusal
+	require.ErrorAs(t, <-waitFor(holding(t, b, 0), 129*mib), &refusal)
+	require.False(t, refusal.Temporary())
+
+	b.maxWait = time.Millisecond
+	holding(t, b, 100*mib)
+	require.ErrorAs(t, <-waitFor(holding(t, b, 0), 50*mib), &refusal)
+	require.True(t, refusal.Temporary())
+	require.EqualValues(t, 2, b.Refusals())
+	require.EqualValues(t, 100*mib, b.Used())
+}
+
+func TestHoldersThatWaitForEachOtherDoNotDeadlock(t *testing.T) {
+	b, _ := full()
+	older, younger := holding(t, b, 60*mib), holding(t, b, 60*mib)
+	olderDone := waitFor(older, 60*mib)
+	require.ErrorAs(t, <-waitFor(younger, 60*mib), new(*Refusal))
+	younger.Close()
+	require.NoError(t, <-olderDone)
+}
+
+func TestAClosedHoldKeepsNothing(t *testing.T) {
+	b, _ := full()
+	other, h := holding(t, b, 100*mib), holding(t, b, mib)
+	done := waitFor(h, 100*mib)
+	h.Close()
+	require.ErrorIs(t, <-done, ErrClosed)
+	h.Force(mib)
+	other.Close()
+	require.Zero(t, b.Used())
+}

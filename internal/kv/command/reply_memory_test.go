@@ -1,0 +1,106 @@
+package command_test
+
+import (
+	"bytes"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/budget"
+	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
+
+func callOfLine(line string, proto uint8) *command.Call {
+	args := bytes.Fields([]byte(line))
+	return command.NewCall(catalog.Commands.Executable(args), args, proto)
+}
+
+func storeAfter(t *testing.T, lines ...string) *store.Store {
+	ctx := &command.Context{Store: store.New(1), Partitions: 1}
+	for _, line := range lines {
+		c := callOfLine(line, 2)
+		c.Run(ctx)
+		require.False(t, c.Out.IsError(), "%s", c.Out.Buf)
+	}
+	return ctx.Store
+}
+
+func TestCountsThatCannotFitAreRefusedAtOnce(t *testing.T) {
+	st := storeAfter(t, "SADD s aa bb", "HSET h a 1 b 2", "ZADD z 1 aa 2 bb")
+	for _, line := range []string{
+		"SRANDMEMBER s -100000000", "SRANDMEMBER s -16000000", "SRANDMEMBER s -9223372036854775807",
+		"HRANDFIELD h -100000000", "HRANDFIELD h -10000000 WITHVALUES",
+		"ZRANDMEMBER z -100000000", "ZRANDMEMBER z -10000000 WITHSCORES",
+	} {
+		c := callOfLine(line, 2)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		c.Run(&command.Context{Store: st, Partitions: 1})
+		runtime.ReadMemStats(&after)
+		require.Contains(t, string(c.Out.Buf), "-ERR the reply would have more than 120 MiB", line)
+		require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(8<<20), line)
+	}
+}
+
+// A deferred read reports the size of its reply, and has that reply when it is repeated with the memory that it asked for.
+func TestADeferredReadIsMeasuredExactly(t *testing.T) {
+	long := strings.Repeat("x", 40_000)
+	var lines []string
+	for _, name := range []string{"a" + long, "b" + long, "c" + long} {
+		lines = append(lines, "SET "+name+" "+long, "RPUSH l "+name, "SADD s "+name, "HSET h "+name+" v", "ZADD z 1.5 "+name,
+			"XADD x * f "+name, "GEOADD g 13 38 "+name)
+	}
+	st := storeAfter(t, lines...)
+	var contexts command.Contexts
+	for _, line := range []string{
+		"MGET a" + long + " none b" + long, "LRANGE l 0 -1", "SMEMBERS s", "SUNION s s", "HGETALL h", "HSCAN h 0", "ZRANGE z 0 -1 WITHSCORES",
+		"XRANGE x - +", "XREAD STREAMS x 0", "XINFO STREAM x FULL", "KEYS *", "SCAN 0 COUNT 1000", "SORT_RO l ALPHA", "DUMP l",
+		"GEOSEARCH g FROMLONLAT 13 38 BYRADIUS 1 km ASC WITHCOORD WITHDIST",
+	} {
+		for proto := uint8(2); proto <= 3; proto++ {
+			whole, c := callOfLine(line, proto), callOfLine(line, proto)
+			contexts.Read(whole, st, 1, 0, 1, ring.Spread)
+			var account command.Account
+			account.Init(budget.New(0, nil), budget.Replies)
+			c.Charge(&account, true)
+			contexts.Read(c, st, 1, 0, 1, ring.Spread)
+			size, need, deferred := c.Deferred()
+			require.True(t, deferred, "%.20s", line)
+			require.EqualValues(t, len(whole.Out.Buf), size, "%.20s", line)
+
+			account.Settle()
+			account.Force(need)
+			account.Prepay()
+			c.Repeat()
+			c.Charge(&account, true)
+			contexts.Read(c, st, 1, 0, 1, ring.Spread)
+			require.True(t, bytes.Equal(whole.Out.Buf, c.Out.Buf), "%.20s", line)
+		}
+	}
+}
+
+// Replicas leave out different parts of a long reply, which must not show in the Decision that they store.
+func TestADecisionKeepsNoReplyWithGaps(t *testing.T) {
+	var tx command.Transaction
+	get := callOfLine("GET big", 2)
+	tx.Add(get.Spec, get.Args, 2)
+	_, program := tx.Command(nil)
+	for _, isFollower := range []bool{false, true} {
+		st := storeAfter(t, "SETRANGE big 2000000 x")
+		var r command.Reply
+		if isFollower {
+			r.Unread()
+		}
+		args := append([][]byte{[]byte("ringkv.decide"), []byte("12345678"), nil}, program[1:]...)
+		require.NoError(t, catalog.Commands.Apply(&command.Context{Store: st, Partitions: 1}, args, &r))
+		require.Equal(t, isFollower, len(r.Buf) < 1000)
+		d, ok := command.ParseDecision(st.Document(store.Decisions, "12345678"))
+		require.True(t, ok)
+		require.Empty(t, d.Reply)
+	}
+}

@@ -1,0 +1,77 @@
+package node
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/budget"
+	"github.com/ringkv/ringkv/internal/kv/command"
+)
+
+// charged executes a call for a client with a budget of 16 MiB that may hold window bytes; with 0 the call is not repeatable.
+func (s *seat) charged(window int64, args ...string) (call *command.Call, reply string) {
+	account := &command.Account{Window: window}
+	if window < budget.Unlimited {
+		account.Forwarded = window
+	}
+	account.Init(budget.New(1, func() uint64 { return 1 }), budget.Replies)
+	call = s.newCall(args...)
+	call.Charge(account, window > 0)
+	return call, s.submit(call)
+}
+
+func TestRepliesOfOtherNodesAndPartitionsAreMeasuredFirst(t *testing.T) {
+	t.Parallel()
+	const mib, partitions = 1 << 20, 4
+	seats := startSpreading(t, 2, partitions, 1)
+	value := strings.Repeat("v", mib)
+	var keys []string
+	for p := range uint32(partitions) {
+		keys = append(keys, keyOf(p, partitions))
+		require.Equal(t, "+OK\r\n", seats[0].do("SET", keys[p], value))
+	}
+	mget := func(times int) (args []string) {
+		for range times {
+			args = append(args, keys...)
+		}
+		return append([]string{"MGET"}, args...)
+	}
+
+	for _, s := range seats { // one of them forwards it
+		call, reply := s.charged(mib/2, "GET", keys[0])
+		size, _, deferred := call.Deferred()
+		require.True(t, deferred)
+		require.EqualValues(t, len(bulk(value)), size)
+		require.Regexp(t, "^-OOM", reply)
+
+		_, reply = s.charged(2*mib, "GET", keys[0])
+		require.True(t, reply == bulk(value))
+	}
+
+	s := seats[0]
+	_, reply := s.charged(budget.Unlimited, mget(1)...)
+	require.True(t, reply == "*4\r\n"+strings.Repeat(bulk(value), 4))
+	call, _ := s.charged(budget.Unlimited, mget(50)...)
+	size, need, deferred := call.Deferred()
+	require.True(t, deferred)
+	require.InDelta(t, 200*mib, size, mib, "the sum of all partitions")
+	require.Equal(t, 2*size, need)
+
+	commands := [][]string{{"INCR", "n"}}
+	for _, key := range mget(10)[1:] {
+		commands = append(commands, []string{"GET", key})
+	}
+	_, reply = s.charged(0, multi(append(commands, []string{"INCR", "n"})...)...)
+	elements, _ := command.Elements([]byte(reply))
+	require.Len(t, elements, 42)
+	require.Less(t, len(reply), 18*mib)
+	require.Contains(t, reply, "\r\n-OOM the request needs")
+	require.Equal(t, ":2\r\n", string(elements[41]))
+
+	for _, s := range seats {
+		require.Eventually(t, func() bool { return s.node.Budget().Used() == 0 }, patience, time.Millisecond)
+	}
+}

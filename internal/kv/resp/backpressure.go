@@ -1,0 +1,268 @@
+package resp
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/budget"
+	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/command"
+)
+
+// The reads of a group may hold groupReplyBytes of replies between them. A read that does not fit, there or in the node's
+// budget, is deferred (see command.Allowance). When its reply is due, the connection drops the replies that it has sent,
+// reserves the memory, and submits the read again. The reads after it are repeated too, so they still take effect in order.
+// A client that does not read therefore stops its own pipeline.
+
+const (
+	groupReplyBytes = 4 << 20
+	// leastForwarded is the least that another node may answer to one read of a group.
+	leastForwarded = 16 << 10
+	// replySlack is reserved on top of a measured reply, which may have grown a little.
+	replySlack = 1 << 10
+	// A read that is deferred although its memory was reserved waits for its leader's budget, with pauses between these.
+	firstRepeatPause, longestRepeatPause = 10 * time.Millisecond, 500 * time.Millisecond
+)
+
+// backpressure is the memory of a connection's replies.
+type backpressure struct {
+	account command.Account
+	kept    int64 // bytes of the reply buffers that wait for the next group
+
+	stale    []staleRead // the reads of the group that are yet to be repeated, in order
+	outlined int         // calls of the group whose sent replies were dropped
+	batch    int         // the first so many of stale are being reserved for; 0: none
+	refusal  error       // why that failed; written before the connection is resumed
+
+	since time.Time     // when the first stale read was first deferred
+	pause time.Duration // before it is repeated next
+	first *command.Call // that read
+	paid  int64         // what was last reserved for it
+}
+
+// staleRead is a read whose reply was dropped.
+type staleRead struct {
+	call *command.Call
+	need int64
+}
+
+// isRepeatable tells whether executing a call twice does no harm.
+func isRepeatable(call *command.Call) bool {
+	return call.Spec.Flags&(command.Write|command.MayWrite) == 0 || call.Spec.IsLoggedRead()
+}
+
+// charge has the replies of the group's calls charged to the connection. A read that a write follows cannot be deferred.
+func (c *conn) charge() {
+	if c.awaited.Load() != nil {
+		return // a blocking command is answered by a call of the node's own
+	}
+	calls, p := c.group.remote, &c.backpressure
+	p.limitTo(len(calls))
+	repeatable := true
+	for i := len(calls) - 1; i >= 0; i-- {
+		repeatable = repeatable && isRepeatable(calls[i])
+		calls[i].Charge(&p.account, repeatable)
+	}
+}
+
+// hasEnoughValues tells whether a group of writes has to end because its replies, which cannot be deferred, might not fit into
+// the budget. The size of values is not known beforehand, so it allows valueBytes for each.
+func (c *conn) hasEnoughValues() bool {
+	const leastValues, valueBytes = 4, 2 << 20
+	values := c.group.values
+	return values >= leastValues && int64(values)*valueBytes >= c.server.options.Budget.Available()
+}
+
+// writesThatReturnValues returns, by spec ID, which writes may reply with stored values.
+func writesThatReturnValues() []bool {
+	names := strings.Fields(`getex getdel getset hgetex hgetdel lpop rpop lmpop lmove rpoplpush spop zpopmin zpopmax zmpop
+		xreadgroup xclaim xautoclaim ringkv.run`)
+	returns := make([]bool, catalog.Commands.Specs())
+	for id := range returns {
+		spec := catalog.Commands.ByID(id)
+		returns[id] = spec.IsLoggedRead() || slices.Contains(names, spec.FullName)
+	}
+	return returns
+}
+
+// limitTo sets what the next n calls may take beyond what was reserved for them.
+func (p *backpressure) limitTo(n int) {
+	if a := &p.account; n == 1 {
+		a.Window, a.Forwarded = budget.Unlimited, 0
+	} else {
+		a.Window, a.Forwarded = a.Held()+groupReplyBytes, max(leastForwarded, groupReplyBytes/int64(n))
+	}
+}
+
+// isStale tells whether a complete call has to be repeated.
+func (p *backpressure) isStale(call *command.Call) bool {
+	if len(p.stale) > 0 && p.stale[0].call == call {
+		return true
+	}
+	_, _, deferred := call.Deferred()
+	return deferred
+}
+
+// repeat takes the next step with a stale call whose reply is due. It returns nothing when the call has to be looked at again.
+func (c *conn) repeat(call *command.Call) need {
+	p := &c.backpressure
+	if c.open.Load() > 0 {
+		return c.sendOr(needCalls)
+	}
+	if p.batch == 0 {
+		p.dropSent(c.calls[:c.group.collected])
+		p.dropFrom(call, c.group.remote)
+		p.account.Settle()
+		if len(p.stale) == 0 || p.stale[0].call != call {
+			return nothing // it was refused
+		}
+		c.reserve()
+		return c.sendOr(needCalls)
+	}
+	batch := p.stale[:p.batch]
+	p.batch = 0
+	if errors.Is(p.refusal, budget.ErrClosed) {
+		return needEnd
+	}
+	if p.refusal != nil {
+		p.refuse("OOM " + p.refusal.Error())
+		return nothing
+	}
+	p.stale = p.stale[len(batch):]
+	p.account.Prepay()
+	p.limitTo(len(batch))
+	calls := make([]*command.Call, len(batch))
+	for i, read := range batch {
+		if len(batch) > 1 {
+			p.account.Forwarded = max(p.account.Forwarded, read.need)
+		}
+		read.call.Repeat()
+		read.call.Charge(&p.account, true)
+		calls[i] = read.call
+	}
+	c.submit(calls)
+	return needCalls
+}
+
+// dropSent frees the long replies that the client has taken.
+func (p *backpressure) dropSent(sent []*command.Call) {
+	for _, call := range sent[p.outlined:] {
+		if cap(call.Out.Buf) > replySlack {
+			call.Out.Buf = outline(call.Spec, call.Out.Buf)
+		}
+	}
+	p.outlined = len(sent)
+}
+
+// outline returns as much of a reply as the statistics need: the kind of error, or which keys were found.
+func outline(spec *command.Spec, reply []byte) []byte {
+	elements, isArray := [][]byte(nil), false
+	if spec != nil && spec.Flags&command.Looks != 0 {
+		elements, isArray = command.Elements(reply)
+	}
+	if !isArray {
+		return bytes.Clone(reply[:min(len(reply), 64)])
+	}
+	var r command.Reply
+	r.Array(len(elements))
+	for _, e := range elements {
+		if (&command.Reply{Buf: e}).IsNull() {
+			r.Null()
+		} else {
+			r.Int(1)
+		}
+	}
+	return r.Buf
+}
+
+// dropFrom makes a deferred call stale, and the calls after it that have run. If the call cannot succeed, it is refused instead.
+func (p *backpressure) dropFrom(call *command.Call, remote []*command.Call) {
+	if len(p.stale) > 0 && p.stale[0].call == call {
+		return // it was dropped earlier
+	}
+	size, _, _ := call.Deferred()
+	ran := remote[slices.Index(remote, call) : len(remote)-len(p.stale)]
+	stale := make([]staleRead, len(ran), len(ran)+len(p.stale))
+	for i, call := range ran {
+		_, need, _ := call.Deferred()
+		stale[i] = staleRead{call, max(need, int64(len(call.Out.Buf))) + replySlack}
+		call.Out.Buf = nil
+	}
+	p.stale = append(stale, p.stale...)
+
+	switch need := p.stale[0].need; {
+	case size > command.MaxReplyBytes+replySlack:
+		p.refuse(command.ErrReplyTooLong)
+	case p.first != call:
+		p.first, p.since, p.pause, p.paid = call, time.Now(), 0, 0
+	case time.Since(p.since) > budget.MaxWait:
+		p.refuse("OOM " + p.account.Budget().Refuse(need).Error())
+	case need <= p.paid:
+		p.pause = min(max(2*p.pause, firstRepeatPause), longestRepeatPause)
+	}
+}
+
+// refuse gives the first stale read an error for its reply.
+func (p *backpressure) refuse(message string) {
+	call := p.stale[0].call
+	p.stale = p.stale[1:]
+	call.ChargeTo(nil)
+	call.ReadAt = command.Position{}
+	call.Out.Reset()
+	call.Out.Error(message)
+}
+
+// reserve reserves memory for the next stale reads. The connection is resumed when that has succeeded or failed.
+func (c *conn) reserve() {
+	p := &c.backpressure
+	need := p.stale[0].need
+	for p.batch = 1; p.batch < len(p.stale) && need+p.stale[p.batch].need <= groupReplyBytes; p.batch++ {
+		need += p.stale[p.batch].need
+	}
+	pause := p.pause
+	if p.first != p.stale[0].call {
+		p.first, p.since, p.pause, pause = p.stale[0].call, time.Now(), 0, 0
+	}
+	p.paid = p.stale[0].need
+	c.open.Add(1)
+	wait := func() {
+		p.account.Wait(need, func(err error) {
+			p.refusal = err
+			c.ended()
+		})
+	}
+	if pause == 0 {
+		wait()
+	} else {
+		time.AfterFunc(pause, wait)
+	}
+}
+
+// settleReplies releases the memory of a group whose replies were all taken and whose long buffers were dropped. The short
+// ones are kept for the next group, as long as those of all connections take less than an eighth of the budget.
+func (c *conn) settleReplies() {
+	p := &c.backpressure
+	if p.account.Held() == 0 && p.first == nil {
+		return
+	}
+	p.stale, p.first, p.outlined = nil, nil, 0
+	var kept int64
+	for _, call := range c.calls {
+		kept += int64(cap(call.Out.Buf))
+	}
+	s := c.server
+	if s.keptReplies.Add(kept-p.kept) > s.options.Budget.Capacity()/8 {
+		for _, call := range c.calls {
+			if cap(call.Out.Buf) > replySlack {
+				call.Out.Buf = nil
+			}
+		}
+		s.keptReplies.Add(-kept)
+		kept = 0
+	}
+	p.kept = kept
+	p.account.Settle()
+}

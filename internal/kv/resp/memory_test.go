@@ -1,0 +1,240 @@
+package resp
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/budget"
+	"github.com/ringkv/ringkv/internal/kv/command"
+)
+
+const mib = 1 << 20
+
+// charging is a backend that runs reads as a replica does, within a budget of 16 MiB, and notes the most that was used of it.
+type charging struct {
+	*fake
+	reads  command.Contexts
+	budget *budget.Budget
+	peak   atomic.Int64
+	server *Server
+}
+
+func startCharging(t *testing.T, o Options) (*charging, string) {
+	b := &charging{fake: newFake(), budget: budget.New(1, func() uint64 { return 1 })}
+	b.store.Set([]byte("big"), []byte(strings.Repeat("v", mib)), 0)
+	o.Budget = b.budget
+	s, address := start(t, b, o)
+	b.server = s
+	return b, address
+}
+
+func (b *charging) Submit(calls []*command.Call) {
+	for _, c := range calls {
+		if c.Spec.IsWrite() {
+			b.run(c)
+		} else {
+			b.reads.Read(c, b.store, b.now(), 0, 1, b.layout)
+			c.Finish()
+		}
+		for used := b.budget.Used(); used > b.peak.Load(); {
+			b.peak.Store(used)
+		}
+	}
+}
+
+func (b *charging) requireReleased(t *testing.T) {
+	t.Helper()
+	require.Eventually(t, func() bool { return b.budget.Used() == 0 }, time.Minute, time.Millisecond)
+}
+
+// skip reads a string of so many bytes.
+func (c *client) skip(bytes int) {
+	c.t.Helper()
+	c.expect("$" + strconv.Itoa(bytes) + "\r\n")
+	_, err := c.in.Discard(bytes + 2)
+	require.NoError(c.t, err)
+}
+
+func mgetOf(n int) string { return "MGET" + strings.Repeat(" big", n) }
+
+func TestAPipelineOfLargeReadsIsServedWithinTheBudget(t *testing.T) {
+	for name, before := range map[string]string{"reads": "GET small", "after a write": "SET small v"} {
+		t.Run(name, func(t *testing.T) {
+			b, address := startCharging(t, Options{})
+			c := dial(t, address)
+			for range 8 { // the window opens
+				c.do("PING", "+PONG\r\n")
+			}
+			c.sendBeside(before + "\r\n" + strings.Repeat("GET big\r\nECHO x\r\n", 300))
+			_, err := readReply(c.in, false)
+			require.NoError(t, err)
+			for range 300 {
+				c.skip(mib)
+				c.expect("$1\r\nx\r\n")
+			}
+			require.Less(t, b.peak.Load(), int64(10*mib))
+			require.Greater(t, b.peak.Load(), int64(mib))
+			b.requireReleased(t)
+			require.Regexp(t, `keyspace_hits:300\r\n`, c.ask("INFO stats"))
+		})
+	}
+}
+
+func TestAPipelineOfWritesAndLargeReadsIsServed(t *testing.T) {
+	b, address := startCharging(t, Options{})
+	c := dial(t, address)
+	c.sendBeside(strings.Repeat("INCR n\r\nGET big\r\nGETEX big\r\n", 50))
+	for i := range 50 {
+		c.expect(":" + strconv.Itoa(i+1) + "\r\n")
+		c.skip(mib)
+		c.skip(mib)
+	}
+	require.Less(t, b.peak.Load(), b.budget.Capacity())
+}
+
+func TestReadsBehindADeferredOneTakeEffectAfterIt(t *testing.T) {
+	b, address := startCharging(t, Options{})
+	c, writer := dial(t, address), dial(t, address)
+	writer.do("SET n old", "+OK\r\n")
+	var others budget.Hold
+	others.Init(b.budget, budget.Replies)
+	others.Force(b.budget.Capacity())
+	c.send("GET n\r\nGET big\r\nGET n\r\n")
+	c.expect("$3\r\nold\r\n")
+	require.Eventually(t, func() bool { return b.budget.Waiting() == 1 }, time.Minute, time.Millisecond)
+	writer.do("MSET n new big small", "+OK\r\n")
+	others.Close()
+	c.expect("$5\r\nsmall\r\n$3\r\nnew\r\n")
+}
+
+func TestManyLargeReadsTakeTurns(t *testing.T) {
+	b, address := startCharging(t, Options{})
+	var clients sync.WaitGroup
+	for range 6 {
+		c := dial(t, address)
+		c.send(mgetOf(10) + "\r\n")
+		clients.Go(func() {
+			line, _ := c.in.ReadString('\n')
+			if assert.Equal(t, "*10\r\n", line) {
+				_, err := c.in.Discard(10 * len(bulkOf(strings.Repeat("v", mib))))
+				assert.NoError(t, err)
+			}
+		})
+	}
+	clients.Wait()
+	require.LessOrEqual(t, b.peak.Load(), b.budget.Capacity())
+	b.requireReleased(t)
+}
+
+func TestRepliesThatCannotFitAreRefused(t *testing.T) {
+	b, address := startCharging(t, Options{})
+	c := dial(t, address)
+	require.Contains(t, c.ask(mgetOf(500)), "-ERR the reply would have more than 120 MiB")
+	require.Regexp(t, `^-OOM the request needs 21 MiB .* is 16 MiB`, c.ask(mgetOf(20)))
+	c.send("MULTI\r\n" + strings.Repeat("GET big\r\n", 500))
+	c.expect("+OK\r\n" + strings.Repeat("+QUEUED\r\n", 500))
+	require.Regexp(t, `^-EXECABORT .* more than 120 MiB`, c.ask("EXEC"))
+	require.LessOrEqual(t, b.peak.Load(), b.budget.Capacity())
+	require.Contains(t, c.ask("INFO memory"), "mem_budget:16777216\r\n")
+	b.requireReleased(t)
+}
+
+func TestATransactionWritesEvenIfItsReadsDoNotFit(t *testing.T) {
+	b, address := startCharging(t, Options{})
+	c := dial(t, address)
+	c.send("MULTI\r\nINCR n\r\n" + strings.Repeat("GET big\r\n", 200) + "INCR n\r\nGET n\r\nEXEC\r\n")
+	c.expect("+OK\r\n" + strings.Repeat("+QUEUED\r\n", 203))
+	reply, err := readReply(c.in, false)
+	require.NoError(t, err)
+	elements, _ := command.Elements([]byte(reply))
+	require.Len(t, elements, 203)
+	require.Greater(t, len(elements[1]), mib)
+	require.Regexp(t, `^-OOM the request needs`, string(elements[200]))
+	require.Equal(t, ":2\r\n$1\r\n2\r\n", string(elements[201])+string(elements[202]))
+	b.requireReleased(t)
+}
+
+func TestAStalledClientGivesWayToWaiters(t *testing.T) {
+	b, address := startCharging(t, Options{StallTimeout: time.Millisecond})
+	stalled, c := dial(t, address), dial(t, address)
+	stalled.send(fmt.Sprintf("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n%s", 6*mib, strings.Repeat("v", mib)))
+	require.Eventually(t, func() bool { return b.budget.UsedFor(budget.Requests) > 6*mib }, time.Minute, time.Millisecond)
+	c.do(mgetOf(12), "*12\r\n")
+	stalled.expectClosed()
+}
+
+func TestLargeRequestsWaitOrAreRefused(t *testing.T) {
+	b, address := startCharging(t, Options{})
+	set := func(bytes int) string { return "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n" + bulkOf(strings.Repeat("v", bytes)) }
+	var clients []*client
+	for range 5 {
+		c := dial(t, address)
+		c.sendBeside(set(5 * mib))
+		clients = append(clients, c)
+	}
+	for _, c := range clients {
+		c.expect("+OK\r\n")
+	}
+	require.LessOrEqual(t, b.peak.Load(), b.budget.Capacity())
+	b.requireReleased(t) // although the clients are still there
+
+	for name, request := range map[string]string{
+		"bytes":     set(9 * mib),
+		"arguments": "*500000\r\n" + strings.Repeat("$0\r\n\r\n", 499999),
+	} {
+		c := dial(t, address)
+		c.sendBeside(request)
+		line, err := c.in.ReadString('\n')
+		require.NoError(t, err, name)
+		require.Regexp(t, `^-OOM the request needs \d+ MiB`, line, name)
+	}
+	b.requireReleased(t)
+}
+
+func TestQueuedCommandsAreCharged(t *testing.T) {
+	b, address := startCharging(t, Options{})
+	c := dial(t, address)
+	c.do("MULTI", "+OK\r\n")
+	reply := "+QUEUED\r\n"
+	for i := 0; reply == "+QUEUED\r\n"; i++ {
+		require.Less(t, i, 200)
+		reply = c.ask("SET k " + strings.Repeat("v", 50_000))
+	}
+	require.Regexp(t, `^-OOM the request needs`, reply)
+	b.requireReleased(t)
+	require.Regexp(t, `^-EXECABORT`, c.ask("EXEC"))
+	c.do("EXISTS k", ":0\r\n")
+}
+
+func TestTheBacklogOfAllSubscribersIsBounded(t *testing.T) {
+	b, address := startCharging(t, Options{})
+	subscribe := func(channel string) *client {
+		c := dial(t, address)
+		c.ask("SUBSCRIBE " + channel)
+		return c
+	}
+	slow, healthy := []*client{subscribe("0"), subscribe("1"), subscribe("2")}, subscribe("0")
+	text := []byte(strings.Repeat("m", mib/4))
+	for i := range 3 * 100 { // 25 MiB each, less than one client may be owed
+		b.server.subscriptions.Deliver(command.Message{Channel: []byte(strconv.Itoa(i % 3)), Text: text})
+		if i%3 == 0 {
+			_, err := readReply(healthy.in, false)
+			require.NoError(t, err)
+		}
+	}
+	require.GreaterOrEqual(t, b.budget.Refusals(), uint64(len(slow)))
+	for _, c := range slow {
+		n, _ := io.Copy(io.Discard, c.in)
+		require.Less(t, n, int64(25*mib))
+	}
+	b.requireReleased(t)
+}

@@ -1,0 +1,93 @@
+package resp
+
+import (
+	"errors"
+
+	"github.com/ringkv/ringkv/internal/kv/budget"
+)
+
+const (
+	// requestCopies is how often a write is in memory until it is applied: in the connection's buffer, in its log entry, and
+	// on its way to the disk and to the other replicas.
+	requestCopies = 4
+	// argumentBytes is the memory that an argument takes besides its text, and queuedBytes that of a command in a transaction.
+	argumentBytes = 100
+	queuedBytes   = 200
+)
+
+// requestMemory is the memory of a connection's long requests. Those that fit into keepReadBuffer are not charged.
+type requestMemory struct {
+	input   budget.Hold // the parser's buffer
+	queue   budget.Hold // the commands since MULTI
+	waiting bool        // for more of input
+	refusal error       // why that failed; written before the connection is resumed
+}
+
+// overBudget is the reason to answer and hang up when there is no memory for the rest of a request.
+type overBudget struct{ error }
+
+// reserveInput makes sure that the budget covers what is read next. It returns nothing if it does, and if the request was refused.
+func (c *conn) reserveInput() need {
+	m, p := &c.requests, &c.parser
+	if m.waiting {
+		if c.open.Load() > 0 {
+			return needCalls
+		}
+		m.waiting = false
+		if errors.Is(m.refusal, budget.ErrClosed) {
+			return needEnd
+		}
+		if m.refusal != nil {
+			c.refuseInput(m.refusal)
+		}
+		return nothing
+	}
+	p.shrink()
+	bytes, buffer := p.expected()
+	if buffer <= keepReadBuffer {
+		m.input.ReleaseAll()
+		return nothing
+	}
+	b := m.input.Budget()
+	arguments := int64(len(p.spans)) * argumentBytes
+	least := int64(buffer+bytes) + arguments
+	if least > b.Capacity() {
+		c.refuseInput(b.Refuse(least))
+		return nothing
+	}
+	// A request that needs more than half of the budget with all its copies runs alone rather than not at all.
+	more := max(least, min(int64(buffer+(requestCopies-1)*bytes)+arguments, b.Capacity()/2+1)) - m.input.Held()
+	if more <= 0 || m.input.Try(more) {
+		return nothing
+	}
+	m.waiting = true
+	c.open.Add(1)
+	m.input.Wait(more, func(err error) {
+		m.refusal = err
+		c.ended()
+	})
+	return needCalls
+}
+
+// refuseInput drops the request that is being read. The connection ends with the error.
+func (c *conn) refuseInput(why error) {
+	c.group.err = overBudget{why}
+	c.parser.forget()
+	c.parser.shrink()
+	c.requests.input.ReleaseAll()
+}
+
+// reserveQueue makes sure that the budget covers a transaction with one more command of so many arguments, or returns why not.
+func (c *conn) reserveQueue(t *transaction, arguments int) error {
+	t.overhead += queuedBytes + int64(arguments)*argumentBytes/requestCopies
+	need := int64(t.bytes)*requestCopies + t.overhead
+	hold := &c.requests.queue
+	switch more := need - hold.Held(); {
+	case t.overBudget != nil:
+	case need <= requestCopies*keepReadBuffer, more <= 0, hold.Insist(max(more, keepReadBuffer)):
+	default:
+		*t = transaction{proto: t.proto, database: t.database, user: t.user, overBudget: hold.Budget().Refuse(need)}
+		hold.ReleaseAll()
+	}
+	return t.overBudget
+}

@@ -1,0 +1,182 @@
+package rpc
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"connectrpc.com/connect"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+)
+
+// An empty element takes two or three bytes in a request and over a hundred once it is parsed, so elements are counted first.
+
+const (
+	// maxListed is how many elements the lists of one request may have together. It is above MaxOperations, so that a request
+	// that is only a little too long gets the more precise error of its call.
+	maxListed = 2 * MaxOperations
+	// maxNesting is how deep a request may be nested.
+	maxNesting = 100
+)
+
+var (
+	errTooManyListed = fmt.Errorf("the request has too many operations or elements: it may have %d, send the rest in further requests",
+		MaxOperations)
+	errTooDeep = fmt.Errorf("the request is nested more than %d levels deep", maxNesting)
+)
+
+// jsonCounter counts the array elements of a JSON text that it is given in pieces. It leaves syntax errors to the parser.
+type jsonCounter struct {
+	listed            int
+	depth             int
+	isArray           [maxNesting + 1]bool // by depth
+	inString, escaped bool
+}
+
+func (c *jsonCounter) count(text []byte) error {
+	for _, b := range text {
+		switch {
+		case c.escaped:
+			c.escaped = false
+		case c.inString:
+			c.escaped, c.inString = b == '\\', b != '"'
+		case b == '"':
+			c.inString = true
+		case b == '[', b == '{':
+			if c.depth == maxNesting {
+				return errTooDeep
+			}
+			c.depth++
+			if c.isArray[c.depth] = b == '['; b == '[' {
+				c.listed++
+			}
+		case b == ']', b == '}':
+			c.depth = max(0, c.depth-1)
+		case b == ',' && c.isArray[c.depth]:
+			c.listed++
+		}
+		if c.listed > maxListed {
+			return errTooManyListed
+		}
+	}
+	return nil
+}
+
+// countedJSON reads a JSON text, and fails when that has too many elements.
+type countedJSON struct {
+	io.Reader
+	counter jsonCounter
+}
+
+// Read implements io.Reader.
+func (r *countedJSON) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	if tooMany := r.counter.count(p[:n]); tooMany != nil {
+		return 0, tooMany
+	}
+	return n, err
+}
+
+// countProto adds the elements of the repeated fields of an encoded message to listed. It leaves malformed input to the parser.
+func countProto(b []byte, message protoreflect.MessageDescriptor, depth int, listed *int) error {
+	if depth > maxNesting {
+		return errTooDeep
+	}
+	for len(b) > 0 {
+		number, kind, tag := protowire.ConsumeTag(b)
+		if tag < 0 {
+			return nil
+		}
+		size := protowire.ConsumeFieldValue(number, kind, b[tag:])
+		if size < 0 {
+			return nil
+		}
+		value := b[tag : tag+size]
+		if b = b[tag+size:]; kind != protowire.BytesType {
+			continue
+		}
+		field := message.Fields().ByNumber(number)
+		if field == nil {
+			continue
+		}
+		if field.IsList() {
+			if *listed++; *listed > maxListed {
+				return errTooManyListed
+			}
+		}
+		if inner := field.Message(); inner != nil {
+			value, _ = protowire.ConsumeBytes(value)
+			if err := countProto(value, inner, depth+1, listed); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// countingCodecs replace Connect's own codecs by ones that count before they parse.
+func countingCodecs() connect.HandlerOption {
+	return connect.WithHandlerOptions(
+		connect.WithCodec(protoCodec{}), connect.WithCodec(jsonCodec("json")), connect.WithCodec(jsonCodec("json; charset=utf-8")),
+	)
+}
+
+// protoCodec is the binary encoding. All messages of the service are proto.Message.
+type protoCodec struct{}
+
+// Name implements connect.Codec.
+func (protoCodec) Name() string { return "proto" }
+
+// Marshal implements connect.Codec.
+func (c protoCodec) Marshal(message any) ([]byte, error) { return c.MarshalAppend(nil, message) }
+
+// MarshalAppend lets Connect use its buffers again.
+func (protoCodec) MarshalAppend(dst []byte, message any) ([]byte, error) {
+	return proto.MarshalOptions{}.MarshalAppend(dst, message.(proto.Message))
+}
+
+// Unmarshal implements connect.Codec.
+func (protoCodec) Unmarshal(b []byte, message any) error {
+	m, listed := message.(proto.Message), 0
+	if len(b) > 2*maxNesting { // a shorter one can be neither too long nor too deep
+		if err := countProto(b, m.ProtoReflect().Descriptor(), 0, &listed); err != nil {
+			return err
+		}
+	}
+	if err := proto.Unmarshal(b, m); err != nil {
+		return fmt.Errorf("unmarshal into %T: %w", message, err)
+	}
+	return nil
+}
+
+// jsonCodec is the JSON encoding under one of its names.
+type jsonCodec string
+
+// Name implements connect.Codec.
+func (c jsonCodec) Name() string { return string(c) }
+
+// Marshal implements connect.Codec.
+func (c jsonCodec) Marshal(message any) ([]byte, error) { return c.MarshalAppend(nil, message) }
+
+// MarshalAppend lets Connect use its buffers again.
+func (jsonCodec) MarshalAppend(dst []byte, message any) ([]byte, error) {
+	return protojson.MarshalOptions{}.MarshalAppend(dst, message.(proto.Message))
+}
+
+// Unmarshal implements connect.Codec. It ignores unknown fields, which a newer client may send.
+func (jsonCodec) Unmarshal(b []byte, message any) error {
+	if len(b) == 0 {
+		return errors.New("zero-length payload is not a valid JSON object")
+	}
+	var counter jsonCounter
+	if err := counter.count(b); err != nil {
+		return err
+	}
+	if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(b, message.(proto.Message)); err != nil {
+		return fmt.Errorf("unmarshal into %T: %w", message, err)
+	}
+	return nil
+}

@@ -1,0 +1,242 @@
+package rpc
+
+import (
+	"compress/gzip"
+	"context"
+	"encoding/binary"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"connectrpc.com/connect"
+
+	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
+	"github.com/ringkv/ringkv/internal/kv/budget"
+	"github.com/ringkv/ringkv/internal/kv/command"
+)
+
+const (
+	// freeBody is the size up to which a body is not charged to the budget.
+	freeBody = 64 << 10
+	// A body is in memory bodyCopies times until its write is applied: while it is read, parsed, as a command, in its log
+	// entry, and on its way to the disk. It is refused only if not even leastBodyCopies fit.
+	bodyCopies, leastBodyCopies = 6, 3
+	// stallTimeout is how long a client that holds memory may send nothing, and replyTimeout how long it may take to read a
+	// long reply, besides a second for each MiB.
+	stallTimeout, replyTimeout = 10 * time.Second, time.Minute
+	// repeatPause is the pause before a read is repeated for which its leader had no memory.
+	repeatPause = 100 * time.Millisecond
+)
+
+// budgeted is a backend that has a memory budget.
+type budgeted interface{ Budget() *budget.Budget }
+
+// requestMemory is what one request holds of the budget. It reads the request's body.
+type requestMemory struct {
+	context.Context // of the request, with this as the value of memoryKey
+	io.ReadCloser
+	w       http.ResponseWriter
+	body    budget.Hold
+	replies command.Account
+
+	read, covered int64   // bytes of the body
+	announced     int64   // its length, once that is known
+	enveloped     bool    // it begins with the length of its message, as in gRPC
+	envelope      [5]byte // that beginning
+}
+
+type memoryKey struct{}
+
+// Value implements context.Context.
+func (m *requestMemory) Value(key any) any {
+	if key == (memoryKey{}) {
+		return m
+	}
+	return m.Context.Value(key)
+}
+
+// withinBudget charges the bodies of requests, and the replies to Get and Batch, to the budget.
+func withinBudget(b *budget.Budget, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		kind := r.Header.Get("Content-Type")
+		m := &requestMemory{
+			Context: r.Context(), ReadCloser: r.Body, w: w, covered: freeBody, announced: r.ContentLength,
+			enveloped: strings.HasPrefix(kind, "application/grpc") || strings.HasPrefix(kind, "application/connect+"),
+		}
+		m.body.Init(b, budget.Requests)
+		m.replies.Init(b, budget.Replies)
+		m.replies.Window = budget.Unlimited
+		defer m.body.Close()
+		defer m.replies.Close()
+		r = r.WithContext(m)
+		r.Body = m
+		next.ServeHTTP(w, r)
+	})
+}
+
+// Read implements io.Reader. Once the body turns out to be long, it waits for memory for all of it.
+func (m *requestMemory) Read(p []byte) (int, error) {
+	if m.read > m.covered {
+		if err := m.cover(); err != nil {
+			return 0, err
+		}
+	}
+	if m.read > freeBody {
+		control := http.NewResponseController(m.w)
+		_ = control.SetReadDeadline(time.Now().Add(stallTimeout)) // not every writer has deadlines
+		defer func() { _ = control.SetReadDeadline(time.Time{}) }()
+	}
+	n, err := m.ReadCloser.Read(p[:min(int64(len(p)), m.covered-m.read+1)])
+	if size := int64(len(m.envelope)); m.enveloped && m.read < size && m.read+int64(copy(m.envelope[m.read:], p[:n])) == size {
+		m.announced = max(m.announced, size+int64(binary.BigEndian.Uint32(m.envelope[1:])))
+	}
+	m.read += int64(n)
+	return n, err
+}
+
+// cover reserves memory for the announced length of the body, or else for twice what was read.
+func (m *requestMemory) cover() error {
+	size, b := m.announced, m.body.Budget()
+	if size < m.read {
+		size = 2 * m.read
+	}
+	if size > maxRequestBytes {
+		size = maxRequestBytes // the handler discards the rest
+	}
+	least := leastBodyCopies * min(size, max(m.announced, m.read))
+	if least > b.Capacity() {
+		return outOfMemory(b.Refuse(least))
+	}
+	if err := reserve(m, &m.body, max(least, min(bodyCopies*size, b.Capacity()/2+1))-m.body.Held()); err != nil {
+		return err
+	}
+	if m.covered = size; size == maxRequestBytes {
+		m.covered = budget.Unlimited
+	}
+	return nil
+}
+
+// reserve waits for n more bytes.
+func reserve(ctx context.Context, hold *budget.Hold, n int64) *connect.Error {
+	if n <= 0 {
+		return nil
+	}
+	granted := make(chan error, 1)
+	hold.Wait(n, func(err error) { granted <- err })
+	select {
+	case err := <-granted:
+		if err != nil {
+			return outOfMemory(err)
+		}
+		return nil
+	case <-ctx.Done():
+		return notExecuted("the call was given up while it waited for memory")
+	}
+}
+
+func outOfMemory(why error) *connect.Error {
+	return apiError(connect.CodeResourceExhausted, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_OUT_OF_MEMORY}, "%w", why)
+}
+
+// bodyError returns the error for a body that could not be read: the budget's own, or else the other one.
+func bodyError(err error, other *connect.Error) *connect.Error {
+	if refused := new(connect.Error); errors.As(err, &refused) {
+		return refused
+	}
+	return other
+}
+
+// memoryOf returns the memory of a request, or nil if its context has none.
+func memoryOf(ctx context.Context) *requestMemory {
+	m, _ := ctx.Value(memoryKey{}).(*requestMemory)
+	return m
+}
+
+// charge has the reply to a call charged to the request, which may be nil.
+func (m *requestMemory) charge(call *command.Call, repeatable bool) {
+	if m != nil {
+		call.Charge(&m.replies, repeatable)
+		call.Allowance().WillCopy() // into the response
+	}
+}
+
+// limitResponse keeps a client that does not read from holding the memory of its replies for long.
+func (m *requestMemory) limitResponse() {
+	if m != nil && m.replies.Held() > 1<<20 {
+		allowed := replyTimeout + time.Duration(m.replies.Held()>>20)*time.Second
+		_ = http.NewResponseController(m.w).SetWriteDeadline(time.Now().Add(allowed)) // not every writer has deadlines
+	}
+}
+
+// read executes a call that only reads, the only one of its request at that time. If its reply is deferred, it waits for
+// memory and repeats the call.
+func (s *service) read(ctx context.Context, spec *command.Spec, args [][]byte, consistency kvv1.Consistency) pendingCall {
+	m := memoryOf(ctx)
+	var since time.Time
+	for {
+		call := prepare(ctx, spec, args, consistency)
+		m.charge(call, true)
+		p := s.send(ctx, call)
+		select {
+		case <-call.Done():
+		case <-ctx.Done():
+			return p
+		}
+		_, need, deferred := call.Deferred()
+		if !deferred || !since.IsZero() && time.Since(since) > budget.MaxWait {
+			return p
+		}
+		m.replies.Settle()
+		if since.IsZero() {
+			since = time.Now()
+		} else {
+			time.Sleep(repeatPause)
+		}
+		if reserve(ctx, &m.replies.Hold, need+1<<10) != nil {
+			return p // its reply says that memory is short
+		}
+		p.span.End()
+		m.replies.Prepay()
+	}
+}
+
+// budgetedGzip replaces Connect's own gzip by one whose output is charged to the budget.
+func budgetedGzip(b *budget.Budget) connect.HandlerOption {
+	return connect.WithCompression(gzipCoding, func() connect.Decompressor {
+		z := new(gunzip)
+		z.hold.Init(b, budget.Requests)
+		return z
+	}, func() connect.Compressor { return gzip.NewWriter(io.Discard) })
+}
+
+// gunzip decompresses one message after the other.
+type gunzip struct {
+	gzip.Reader
+	hold budget.Hold
+	size int64
+}
+
+// Read implements connect.Decompressor.
+func (z *gunzip) Read(p []byte) (int, error) {
+	n, err := z.Reader.Read(p)
+	z.size += int64(n)
+	need := leastBodyCopies * min(z.size, maxRequestBytes)
+	if more := need - z.hold.Held(); z.size > freeBody && more > 0 && !z.hold.Insist(more) {
+		z.release()
+		return 0, outOfMemory(z.hold.Budget().Refuse(need))
+	}
+	return n, err
+}
+
+// Close implements connect.Decompressor.
+func (z *gunzip) Close() error {
+	z.release()
+	return z.Reader.Close()
+}
+
+func (z *gunzip) release() {
+	z.size = 0
+	z.hold.ReleaseAll()
+}

@@ -1,0 +1,25 @@
+package tracking_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/budget"
+	"github.com/ringkv/ringkv/internal/kv/tracking"
+)
+
+func TestTheTableTakesAQuarterOfTheBudgetAtMost(t *testing.T) {
+	still(t, tracking.Options{}, func(_ *world, tracker *tracking.Tracker, c *cache) {
+		b := budget.New(1, func() uint64 { return 1 })
+		tracker.ChargeTo(b)
+		for i := range 200 {
+			c.read(fmt.Sprintf("%50000d", i))
+		}
+		require.InDelta(t, b.Capacity()/4-25_000, b.UsedFor(budget.Tracking), 26_000)
+		require.Len(t, c.values, tracker.Counts().Keys, "the client was told of the others")
+		tracker.SetMost(1)
+		require.InDelta(t, 50_000, b.Used(), 1000)
+	})
+}
