@@ -110,7 +110,11 @@ func Asked(spec *Spec, args [][]byte) (*Spec, [][]byte) {
 	}
 	if spec.Asked != nil {
 		args = spec.Asked(args)
-		return spec.table.Lookup(args[0]), args
+		asked := spec.table.Lookup(args[0])
+		if asked != nil && len(args) > 1 && asked.Subcommand(args[1]) != nil {
+			asked = asked.Subcommand(args[1])
+		}
+		return asked, args
 	}
 	return spec, plainNames(args)
 }

@@ -11,19 +11,25 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-const goldenFile = "testdata/golden.txt"
+var goldenFiles = map[Dialect]string{Legacy: "testdata/golden.txt", Standard: "testdata/golden-standard.txt"}
 
 // Replicas of different builds run the same scripts, so results and steps are those of the first build, for
 // ever. Who has to change them adds a format to the log (command.LatestFormat), and keeps what is here for
 // older entries. New scripts are added at the end; WRITE_GOLDEN=1 writes their results.
 func TestScriptsGiveWhatTheyAlwaysGave(t *testing.T) {
+	for d, file := range goldenFiles {
+		t.Run(file, func(t *testing.T) { compareWithGolden(t, d, file) })
+	}
+}
+
+func compareWithGolden(t *testing.T, d Dialect, goldenFile string) {
 	text, err := os.ReadFile(goldenFile)
 	require.NoError(t, err)
 	m := New()
 	var now strings.Builder
 	for block := range strings.SplitSeq(strings.TrimSpace(string(text)), "\n\n") {
 		source, _, _ := strings.Cut(block, "\n=> ")
-		fmt.Fprintf(&now, "%s\n=> %s\n\n", source, goldenRun(t, m, source))
+		fmt.Fprintf(&now, "%s\n=> %s\n\n", source, goldenRun(t, m, d, source))
 	}
 	if os.Getenv("WRITE_GOLDEN") != "" {
 		require.NoError(t, os.WriteFile(goldenFile, []byte(now.String()), 0o644))
@@ -31,8 +37,8 @@ func TestScriptsGiveWhatTheyAlwaysGave(t *testing.T) {
 	require.Equal(t, strings.TrimSpace(string(text)), strings.TrimSpace(now.String()))
 }
 
-func goldenRun(t *testing.T, m *Machine, source string) string {
-	p, err := Compile([]byte(source))
+func goldenRun(t *testing.T, m *Machine, d Dialect, source string) string {
+	p, err := d.Compile([]byte(source))
 	require.NoError(t, err, source)
 	var reply command.Reply
 	_ = m.Run(p, &Env{Name: "NAME", Seed: 42, Steps: 500_000, Call: func(args [][]byte, reply *command.Reply) int64 {
@@ -44,18 +50,20 @@ func goldenRun(t *testing.T, m *Machine, source string) string {
 
 // A machine that has run other scripts gives what a new one does, to the step.
 func TestTheOrderOfScriptsDoesNotMatter(t *testing.T) {
-	text, err := os.ReadFile(goldenFile)
-	require.NoError(t, err)
 	used := New()
-	blocks := strings.Split(strings.TrimSpace(string(text)), "\n\n")
-	for i := len(blocks) - 1; i >= 0; i-- {
-		source, result, _ := strings.Cut(blocks[i], "\n=> ")
-		require.Equal(t, result, goldenRun(t, used, source), source)
+	for _, d := range []Dialect{Legacy, Standard, Legacy} {
+		text, err := os.ReadFile(goldenFiles[d])
+		require.NoError(t, err)
+		blocks := strings.Split(strings.TrimSpace(string(text)), "\n\n")
+		for i := len(blocks) - 1; i >= 0; i-- {
+			source, result, _ := strings.Cut(blocks[i], "\n=> ")
+			require.Equal(t, result, goldenRun(t, used, d, source), source)
+		}
 	}
 }
 
 func BenchmarkCounter(b *testing.B) {
-	p, err := Compile([]byte("return redis.call('incr', KEYS[1])"))
+	p, err := Standard.Compile([]byte("return redis.call('incr', KEYS[1])"))
 	require.NoError(b, err)
 	m := New()
 	env := &Env{Keys: [][]byte{[]byte("key")}, Call: func(_ [][]byte, reply *command.Reply) int64 {
@@ -71,7 +79,7 @@ func BenchmarkCounter(b *testing.B) {
 }
 
 func BenchmarkLoop(b *testing.B) {
-	p, err := Compile([]byte("local t = {} for i = 1, 100000 do t[i % 100 + 1] = i * 2 end"))
+	p, err := Standard.Compile([]byte("local t = {} for i = 1, 100000 do t[i % 100 + 1] = i * 2 end"))
 	require.NoError(b, err)
 	m := New()
 	var reply command.Reply

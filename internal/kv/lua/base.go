@@ -73,7 +73,7 @@ func raise(L *vm.LState) int {
 	v := L.Get(1)
 	if text, ok := textual(v); ok {
 		if level := optionalInt(L, 2, 1); level > 0 {
-			v = vm.LString(position(L, level) + text)
+			v = vm.LString(position(L, visibleLevel(L, level)) + text)
 		}
 	}
 	L.Error(v, 0)
@@ -109,9 +109,7 @@ func (m *Machine) getMetatable(L *vm.LState) int {
 	t, ok := argAny(L, 1).(*vm.LTable)
 	switch {
 	case ok && t == m.globals:
-		shown := L.CreateTable(0, 1)
-		shown.RawSetString("__index", m.globals)
-		L.Push(m.freeze(shown))
+		L.Push(m.shownMetatable(m.globals))
 	case ok && t.Metatable != vm.LNil && m.content(t) == t:
 		metatable := t.Metatable.(*vm.LTable)
 		if instead := metatable.RawGetString("__metatable"); instead != vm.LNil {
@@ -120,13 +118,21 @@ func (m *Machine) getMetatable(L *vm.LState) int {
 			L.Push(metatable)
 		}
 	case L.Get(1).Type() == vm.LTString:
-		shown := L.CreateTable(0, 1)
-		shown.RawSetString("__index", m.variables.RawGetString("string"))
-		L.Push(m.freeze(shown))
+		L.Push(m.shownMetatable(m.variables.RawGetString("string")))
 	default:
 		L.Push(vm.LNil)
 	}
 	return 1
+}
+
+// shownMetatable returns a read-only stand-in for a metatable with this __index. The Legacy dialect makes a new one each time.
+func (m *Machine) shownMetatable(index vm.LValue) *vm.LTable {
+	if m.shownMetatables[index] == nil || m.dialect == Legacy {
+		shown := m.stacks[0].CreateTable(0, 1)
+		shown.RawSetString("__index", index)
+		m.shownMetatables[index] = m.freeze(shown)
+	}
+	return m.shownMetatables[index]
 }
 
 func (m *Machine) setMetatable(L *vm.LState) int {
@@ -264,7 +270,7 @@ func (m *Machine) identity(v vm.LValue) int {
 func (m *Machine) unpack(L *vm.LState) int {
 	t := m.content(argTable(L, 1))
 	from := optionalInt(L, 2, 1)
-	to := optionalInt(L, 3, t.Len())
+	to := optionalInt(L, 3, m.length(t))
 	if from > to {
 		return 0
 	}

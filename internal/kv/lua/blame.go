@@ -48,14 +48,14 @@ func calledAs(L *vm.LState) (kind, name string) {
 		return "", ""
 	}
 	if i := instruction(fn.Proto.Code[pc]); i.op() == vm.OP_CALL || i.op() == vm.OP_TAILCALL {
-		return nameOf(fn, pc, i.a())
+		return nameOf(machineOf(L).dialect, fn, pc, i.a())
 	}
 	return "", ""
 }
 
 // nameOf finds what the register held before an instruction.
-func nameOf(fn *vm.LFunction, pc, register int) (kind, name string) {
-	if name := localName(fn, pc, register); name != "" {
+func nameOf(d Dialect, fn *vm.LFunction, pc, register int) (kind, name string) {
+	if name := localName(d, fn, pc, register); name != "" {
 		return "local", name
 	}
 	last := lastChange(fn, pc, register)
@@ -65,7 +65,7 @@ func nameOf(fn *vm.LFunction, pc, register int) (kind, name string) {
 	i := instruction(fn.Proto.Code[last])
 	switch op := i.op(); {
 	case (op == vm.OP_MOVE || op == vm.OP_MOVEN) && i.b() < register:
-		return nameOf(fn, last, i.b())
+		return nameOf(d, fn, last, i.b())
 	case op == vm.OP_GETGLOBAL:
 		return "global", constant(fn, i.bx())
 	case op == vm.OP_GETUPVAL:
@@ -81,9 +81,24 @@ func nameOf(fn *vm.LFunction, pc, register int) (kind, name string) {
 	return "", ""
 }
 
-// localName returns the variable that a register is, or nothing. The compiler notes the end of a variable
+// localName returns the variable that a register is, or nothing.
+func localName(d Dialect, fn *vm.LFunction, pc, register int) string {
+	if d == Legacy {
+		return legacyLocalName(fn, pc, register)
+	}
+	for _, l := range fn.Proto.DbgLocals {
+		if l.StartPc <= pc && pc < l.EndPc {
+			if register--; register < 0 {
+				return l.Name
+			}
+		}
+	}
+	return ""
+}
+
+// legacyLocalName is localName for gopher-lua's compiler, which notes the end of a variable
 // under the number of its register; where two variables have had the same one, nobody knows which ended.
-func localName(fn *vm.LFunction, pc, register int) string {
+func legacyLocalName(fn *vm.LFunction, pc, register int) string {
 	locals := fn.Proto.DbgLocals
 	for _, l := range locals {
 		if l.EndPc == 0 {
@@ -131,11 +146,35 @@ func constant(fn *vm.LFunction, i int) string {
 func blame(L *vm.LState, operation string, v vm.LValue, register int) {
 	what := "a " + v.Type().String() + " value"
 	if fn, pc := running(L, 1); fn != nil && register >= 0 && register < constantBit {
-		if kind, name := nameOf(fn, pc, register); name != "" && !strings.HasPrefix(name, "(") {
+		if kind, name := nameOf(machineOf(L).dialect, fn, pc, register); name != "" && !strings.HasPrefix(name, "(") {
 			what = kind + " '" + name + "' (" + what + ")"
 		}
 	}
 	fail(L, "attempt to %s %s", operation, what)
+}
+
+// withCulprit adds the variable's name to an error that the virtual machine raised itself, for an operation on a table.
+func withCulprit(L *vm.LState, problem vm.LValue) vm.LValue {
+	text, ok := problem.(vm.LString)
+	if !ok || machineOf(L).dialect == Legacy {
+		return problem
+	}
+	before, aboutTable := strings.CutSuffix(reworded(string(text)), "a table value")
+	fn, pc := running(L, 0)
+	if !aboutTable || fn == nil {
+		return problem
+	}
+	i := instruction(fn.Proto.Code[pc])
+	register := i.b()
+	if op := i.op(); op == vm.OP_CALL || op == vm.OP_TAILCALL {
+		register = i.a()
+	} else if op < vm.OP_ADD || op > vm.OP_UNM {
+		return problem
+	}
+	if kind, name := nameOf(Standard, fn, pc, register); name != "" {
+		return vm.LString(before + kind + " '" + name + "' (a table value)")
+	}
+	return problem
 }
 
 // argumentRegister is the caller's register of argument n, for functions that stand for an operation.

@@ -24,7 +24,7 @@ type calls struct {
 // entrances are the global variables by which a script can get at redis.call.
 var entrances = map[string]bool{"redis": true, "server": true, "_G": true, "getfenv": true, "setfenv": true, "load": true, "loadstring": true}
 
-// expression takes note of an expression, before it is rewritten. The parts of it are noted by themselves.
+// expression takes note of an expression. The parts of it are noted by themselves.
 func (c *calls) expression(e ast.Expr) {
 	c.keys.expression(e)
 	switch e := e.(type) {
@@ -51,7 +51,7 @@ func (c *calls) expression(e ast.Expr) {
 	}
 }
 
-// declaration takes note of "local call = redis.call", after its expressions.
+// declaration takes note of "local call = redis.call".
 func (c *calls) declaration(s *ast.LocalAssignStmt) {
 	c.keys.setAll(s.Names, s.Exprs)
 	for i, e := range s.Exprs {

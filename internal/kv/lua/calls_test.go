@@ -21,7 +21,7 @@ func TestTheTextOfAScriptTellsWhatItCalls(t *testing.T) {
 		"return #{(redis.call('get', 'k'))} .. redis.call('get', 'l')":                                     "get",
 		"call = 1; return call": "",
 	} {
-		p, err := lua.Compile([]byte(text))
+		p, err := lua.Standard.Compile([]byte(text))
 		require.NoError(t, err, text)
 		got, known := p.Commands()
 		require.True(t, known, text)
@@ -39,7 +39,7 @@ func TestAScriptMayHideWhatItCalls(t *testing.T) {
 		"local function f(c) c('DEL', 'k') end f(redis.call)", "for _, c in pairs(redis) do c('DEL', 'k') end", "return redis.call()",
 		"local c = redis.call; local function f() return c end; f()('DEL', 'k')",
 	} {
-		p, err := lua.Compile([]byte(text))
+		p, err := lua.Standard.Compile([]byte(text))
 		require.NoError(t, err, text)
 		_, known := p.Commands()
 		require.False(t, known, text)
@@ -66,7 +66,7 @@ func TestTheTextOfAScriptTellsWhichKeysAreNamed(t *testing.T) {
 		"local KEYS = ARGV; return redis.call('GET', KEYS[1])":                                     false,
 		"return redis.call(ARGV[1], KEYS[1])":                                                      false,
 	} {
-		p, err := lua.Compile([]byte(text))
+		p, err := lua.Standard.Compile([]byte(text))
 		require.NoError(t, err, text)
 		require.Equal(t, keeps, p.Keeps(single), text)
 	}

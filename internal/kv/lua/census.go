@@ -33,12 +33,21 @@ func (m *Machine) held() (bytes, steps int64) {
 		c.registers(L)
 	}
 	c.add(m.variables)
+	for _, co := range m.coroutines.started {
+		if co.status != statusSuspended {
+			c.add(co.thread)
+		}
+	}
 	for len(c.queue) > 0 {
 		last := len(c.queue) - 1
 		v := c.queue[last]
 		c.queue = c.queue[:last]
 		c.look(v)
 	}
+	m.coroutines.collect(func(thread vm.LValue) bool {
+		_, reached := c.seen[thread]
+		return reached
+	})
 	return c.bytes, c.steps
 }
 
@@ -75,7 +84,7 @@ func (c *census) add(v vm.LValue) {
 		c.bytes += int64(len(v)) + textBytes
 	case vm.LNumber:
 		c.bytes += 8
-	case *vm.LTable, *vm.LFunction, *vm.LUserData:
+	case *vm.LTable, *vm.LFunction, *vm.LUserData, *vm.LState:
 		if _, again := c.seen[v]; !again {
 			c.seen[v] = struct{}{}
 			c.queue = append(c.queue, v)
@@ -105,6 +114,16 @@ func (c *census) look(v vm.LValue) {
 		}
 		if v.Env != nil {
 			c.add(v.Env)
+		}
+	case *vm.LState:
+		c.bytes += 4 * otherBytes
+		co := coroutineOf(v)
+		if co.body != nil {
+			c.add(co.body)
+		}
+		if co.stack != nil {
+			c.bytes += coroutineBytes
+			c.registers(co.stack)
 		}
 	default:
 		c.bytes += otherBytes

@@ -5,12 +5,15 @@
 //
 //   - A script gives the same on every replica, on every processor and with every build: it sees no clock,
 //     no address and no order of a Go map, and numbers are computed in ways that do not differ
-//     (exact.go). testdata/golden.txt holds later builds to it, to the step.
+//     (exact.go). The golden files in testdata hold later builds to it, to the step.
 //   - A script ends. It is stopped by the steps that it takes, not by a clock, and by the memory that it
 //     holds (meter.go, census.go). Nothing that it does ends the process.
 //   - Nothing is left of a run in the next one.
 //
-// The interpreter is github.com/yuin/gopher-lua. Where it is not Lua 5.1, the syntax tree is changed
-// before it is compiled (rewrite.go), so that the operation becomes a call of a function here. All
-// libraries are our own: those of gopher-lua differ in many details, and neither count nor end.
+// The parser and the virtual machine are those of github.com/yuin/gopher-lua. Package codegen compiles for it, and turns the
+// operations in which it differs from Lua 5.1 into calls of functions here (runtime.go). All libraries are our own: those of
+// gopher-lua differ in many details, and neither count steps nor end.
+//
+// Log entries of batch format 4 run in the Legacy dialect, with gopher-lua's compiler and a rewritten syntax tree (rewrite.go).
+// A change to shared code must leave their results and step counts as they are: see Dialect.
 package lua

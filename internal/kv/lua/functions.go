@@ -27,7 +27,7 @@ type registration struct {
 // Functions returns what a library registers. The text of an error is the one to answer.
 func (m *Machine) Functions(p *Program) ([]Function, error) {
 	var functions []Function
-	err := m.execute(&Env{Steps: loadSteps}, func(L *vm.LState) {
+	err := m.execute(p.dialect, &Env{Steps: loadSteps}, func(L *vm.LState) {
 		m.registerAll(L, p)
 		for _, r := range m.registered {
 			functions = append(functions, r.Function)
@@ -55,7 +55,7 @@ func (m *Machine) Functions(p *Program) ([]Function, error) {
 // CallFunction executes a function of a library, as Run does a script. The library registers its functions
 // anew for each call, so that its variables are the same on every replica.
 func (m *Machine) CallFunction(p *Program, name string, env *Env, reply *command.Reply) *Stopped {
-	return m.run(env, reply, func(L *vm.LState) {
+	return m.run(p.dialect, env, reply, func(L *vm.LState) {
 		m.registerAll(L, p)
 		for _, r := range m.registered {
 			if strings.EqualFold(r.Name, name) {

@@ -49,9 +49,9 @@ func FuzzScriptsReadAnyBytes(f *testing.F) {
 	m := lua.New()
 	f.Fuzz(func(t *testing.T, data []byte) {
 		env := lua.Env{Args: [][]byte{data}, Steps: 1_000_000, Bytes: 16 << 20}
-		got := eval(t, m, script, env)
+		got := eval(t, m, lua.Standard, script, env)
 		require.NotContains(t, got, "assertion failed")
 		require.NotContains(t, got, "runtime error")
-		require.Equal(t, got, eval(t, m, script, env))
+		require.Equal(t, got, eval(t, m, lua.Standard, script, env))
 	})
 }

@@ -81,7 +81,7 @@ func (m *Machine) loadText(L *vm.LState, text, name string) int {
 		L.Push(vm.LString(chunk + ": compiled code cannot be loaded"))
 		return 2
 	}
-	main, _, err := compile(text, chunk)
+	main, _, err := m.dialect.compile(text, chunk)
 	if err != nil {
 		L.Push(vm.LNil)
 		L.Push(vm.LString(err.Error()))

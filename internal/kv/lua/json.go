@@ -17,6 +17,7 @@ type jsonSettings struct {
 	encodeInvalid int // numbers that JSON does not have: 0 an error, 1 as they are, 2 null
 	decodeInvalid bool
 	keepBuffer    bool
+	markArrays    bool // decoded arrays get a metatable, so that empty ones are encoded as arrays again
 	precision     int
 }
 
@@ -55,6 +56,20 @@ func (m *Machine) jsonLibrary() []entry {
 		}},
 		{"new", m.jsonNew},
 	}
+}
+
+// jsonArrayField is the field of a metatable that makes cjson.encode write a table as an array.
+const jsonArrayField = "__is_cjson_array"
+
+// jsonMarkArrays is cjson.decode_array_with_array_mt.
+func (m *Machine) jsonMarkArrays(L *vm.LState) int {
+	atMost(L, 1)
+	return setBool(L, 1, &m.json.markArrays)
+}
+
+func (m *Machine) isMarkedArray(t *vm.LTable) bool {
+	metatable, ok := t.Metatable.(*vm.LTable)
+	return ok && m.dialect != Legacy && vm.LVAsBool(m.content(metatable).RawGetString(jsonArrayField))
 }
 
 func atMost(L *vm.LState, n int) {

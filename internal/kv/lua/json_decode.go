@@ -245,6 +245,9 @@ func (r *jsonReader) list() vm.LValue {
 	r.descend()
 	defer func() { r.depth-- }()
 	list := r.L.CreateTable(0, 0)
+	if r.m.json.markArrays {
+		list.Metatable = r.m.jsonArray
+	}
 	t := r.next()
 	if t.kind == ']' {
 		return list

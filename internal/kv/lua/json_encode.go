@@ -60,7 +60,11 @@ func (w *jsonWriter) table(t *vm.LTable, depth int) {
 	if depth > min(w.m.json.encodeDepth, maxJSONDepth) {
 		fail(w.L, "Cannot serialise, excessive nesting (%d)", depth)
 	}
-	if n := w.listLength(t); n > 0 {
+	n, isArray := w.m.length(t), w.m.isMarkedArray(t)
+	if !isArray {
+		n = w.listLength(t)
+	}
+	if isArray || n > 0 {
 		w.out = append(w.out, '[')
 		for i := 1; i <= n; i++ {
 			if i > 1 {

@@ -57,7 +57,29 @@ func (m *Machine) openLibraries() {
 	} {
 		m.variables.RawSetString(l.name, m.freeze(l.content))
 	}
+	if m.dialect != Legacy {
+		m.openStandard(operators, cjson)
+	}
 	m.openLoading()
+}
+
+// openStandard adds what the Legacy dialect lacks.
+func (m *Machine) openStandard(operators, cjson *vm.LTable) {
+	L := m.stacks[0]
+	L.SetMetatable(L, operators)
+	m.variables.RawSetString("coroutine", m.freeze(m.library(m.coroutineLibrary())))
+	m.variables.RawSetString("os", m.freeze(m.library([]entry{{"clock", m.clock}})))
+	cjson.RawSetString("decode_array_with_array_mt", L.NewFunction(m.jsonMarkArrays))
+	m.jsonArray = L.CreateTable(0, 1)
+	m.jsonArray.RawSetString(jsonArrayField, vm.LTrue)
+	m.jsonArray = m.freeze(m.jsonArray)
+}
+
+// clock is os.clock. Replicas must agree on it, so it is the CPU time that the script's steps take on a typical machine.
+func (m *Machine) clock(L *vm.LState) int {
+	const stepsPerSecond = 20_000_000
+	L.Push(vm.LNumber(float64(m.meter.steps) / stepsPerSecond))
+	return 1
 }
 
 // openLoading makes what a library finds while it registers its functions: nothing but that.

@@ -24,7 +24,7 @@ func (m *Machine) tableConcat(L *vm.LState) int {
 	t := m.content(argTable(L, 1))
 	separator := optionalText(L, 2, "")
 	from := optionalInt(L, 3, 1)
-	to := optionalInt(L, 4, t.Len())
+	to := optionalInt(L, 4, m.length(t))
 	var out []byte
 	grown := int64(0)
 	for i := from; i <= to; i++ {
@@ -74,7 +74,7 @@ func (m *Machine) tableForeach(L *vm.LState) int {
 func (m *Machine) tableForeachi(L *vm.LState) int {
 	t := m.content(argTable(L, 1))
 	argFunction(L, 2)
-	for i, n := 1, t.Len(); i <= n; i++ {
+	for i, n := 1, m.length(t); i <= n; i++ {
 		m.spend(L, 1)
 		if visit(L, vm.LNumber(i), t.RawGetInt(i)) {
 			return 1
@@ -84,7 +84,7 @@ func (m *Machine) tableForeachi(L *vm.LState) int {
 }
 
 func (m *Machine) tableGetn(L *vm.LState) int {
-	L.Push(vm.LNumber(m.content(argTable(L, 1)).Len()))
+	L.Push(vm.LNumber(m.length(m.content(argTable(L, 1)))))
 	return 1
 }
 
@@ -108,13 +108,13 @@ func (m *Machine) tableMaxn(L *vm.LState) int {
 func (m *Machine) tableInsert(L *vm.LState) int {
 	t := argTable(L, 1)
 	m.changeable(L, t)
-	length := t.Len()
+	length := m.length(t)
 	switch L.GetTop() {
 	case 2:
 		m.store(L, t, vm.LNumber(length+1), L.Get(2))
 	case 3:
 		position, value := argInt(L, 2), L.Get(3)
-		if position < 1 || position > length || length == maxArray || value == vm.LNil {
+		if position < 1 || position > length || length == maxArray || value == vm.LNil || !canShiftAtOnce(t) {
 			m.shift(L, t, position, length)
 			m.store(L, t, vm.LNumber(position), value)
 			return 0
@@ -138,17 +138,21 @@ func (m *Machine) shift(L *vm.LState, t *vm.LTable, position, length int) {
 func (m *Machine) tableRemove(L *vm.LState) int {
 	t := argTable(L, 1)
 	m.changeable(L, t)
-	length := t.Len()
+	length := m.length(t)
 	position := optionalInt(L, 2, length)
 	if position < 1 || position > length {
 		return 0
 	}
 	m.spend(L, (length-position)/16)
 	L.Push(t.RawGetInt(position))
-	if position < length {
+	if position < length && canShiftAtOnce(t) {
 		t.Remove(position)
-	} else {
-		m.storeAt(L, t, length, vm.LNil)
+		return 1
 	}
+	for i := position; i < length; i++ {
+		m.spend(L, 1)
+		m.storeAt(L, t, i, t.RawGetInt(i+1))
+	}
+	m.storeAt(L, t, length, vm.LNil)
 	return 1
 }

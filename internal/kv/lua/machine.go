@@ -45,10 +45,11 @@ type Env struct {
 // Machine runs one program at a time. It takes some 0.1 ms and 1 MiB to make one, so it is kept for the
 // next run; nothing that a script does is left then.
 type Machine struct {
-	stacks []*vm.LState // the first is the one of the script; protected calls have others
-	level  int          // how many are in use
-	env    *Env
-	meter  meter
+	dialect Dialect      // that it was built for
+	stacks  []*vm.LState // the first is the one of the script; protected calls have others
+	level   int          // how many are in use
+	env     *Env
+	meter   meter
 
 	globals   *vm.LTable // _G as scripts see it: a frozen table
 	variables *vm.LTable // what is in it
@@ -56,7 +57,11 @@ type Machine struct {
 	frozen    map[*vm.LTable]*vm.LTable
 	hidden    map[string]*vm.Upvalue
 	null      *vm.LUserData // cjson.null
+	jsonArray *vm.LTable    // the metatable of decoded arrays, if the script asks for one
 
+	shownMetatables map[vm.LValue]*vm.LTable // by __index
+
+	coroutines scheduler
 	random     uint64
 	json       jsonSettings
 	version    uint8 // of the replies to redis.call
@@ -82,7 +87,7 @@ func New() *Machine {
 // Run executes a script, and adds its reply, which may be an error. It returns an error only if the
 // script was stopped: the reply says so, and the caller has to undo what the script has written.
 func (m *Machine) Run(p *Program, env *Env, reply *command.Reply) *Stopped {
-	return m.run(env, reply, func(L *vm.LState) {
+	return m.run(p.dialect, env, reply, func(L *vm.LState) {
 		m.variables.RawSetString("KEYS", m.list(L, env.Keys))
 		m.variables.RawSetString("ARGV", m.list(L, env.Args))
 		L.Push(m.function(L, p.main))
@@ -91,9 +96,9 @@ func (m *Machine) Run(p *Program, env *Env, reply *command.Reply) *Stopped {
 	})
 }
 
-func (m *Machine) run(env *Env, reply *command.Reply, body func(L *vm.LState)) *Stopped {
+func (m *Machine) run(dialect Dialect, env *Env, reply *command.Reply, body func(L *vm.LState)) *Stopped {
 	before := len(reply.Buf)
-	if err := m.execute(env, body); err != nil {
+	if err := m.execute(dialect, env, body); err != nil {
 		reply.Buf = reply.Buf[:before]
 		m.respondFailure(err, reply, env.Name)
 	}
@@ -101,8 +106,9 @@ func (m *Machine) run(env *Env, reply *command.Reply, body func(L *vm.LState)) *
 }
 
 // execute calls body so that nothing that goes wrong in it gets out.
-func (m *Machine) execute(env *Env, body func(L *vm.LState)) error {
-	if len(m.stacks) == 0 {
+func (m *Machine) execute(dialect Dialect, env *Env, body func(L *vm.LState)) error {
+	if len(m.stacks) == 0 || m.dialect != dialect {
+		m.dialect = dialect
 		m.build()
 	}
 	steps, bytes := env.Steps, env.Bytes
@@ -127,6 +133,7 @@ func (m *Machine) execute(env *Env, body func(L *vm.LState)) error {
 func (m *Machine) clean() {
 	m.env, m.body, m.registered, m.registers = nil, nil, nil, false
 	m.identities = nil
+	m.coroutines.reset()
 	if len(m.stacks) == 0 || m.meter.stopped != nil {
 		m.stacks = nil
 		return
@@ -141,11 +148,12 @@ func (m *Machine) build() {
 		SkipOpenLibs: true, CallStackSize: callDepth,
 		RegistrySize: firstRegister, RegistryMaxSize: maxRegisters, RegistryGrowStep: firstRegister,
 	})
+	m.meter.machine = m
 	L.SetContext(&m.meter)
-	L.Options.RegistrySize, L.Options.CallStackSize = 256, protectedDepth // of the others
+	L.Options.RegistrySize = 256 // of the others
 	m.stacks = []*vm.LState{L}
 	m.traced = L.NewFunction(callTraced)
-	m.frozen = map[*vm.LTable]*vm.LTable{}
+	m.frozen, m.shownMetatables = map[*vm.LTable]*vm.LTable{}, map[vm.LValue]*vm.LTable{}
 	m.entry = L.NewFunction(func(L *vm.LState) int {
 		m.body(L)
 		return 0

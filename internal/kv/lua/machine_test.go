@@ -10,9 +10,9 @@ import (
 )
 
 // eval runs a script in a machine; redis.call answers with its arguments.
-func eval(t testing.TB, m *lua.Machine, source string, env lua.Env) string {
+func eval(t testing.TB, m *lua.Machine, d lua.Dialect, source string, env lua.Env) string {
 	t.Helper()
-	p, err := lua.Compile([]byte(source))
+	p, err := d.Compile([]byte(source))
 	if err != nil {
 		return "-" + err.Error()
 	}
@@ -31,7 +31,14 @@ func eval(t testing.TB, m *lua.Machine, source string, env lua.Env) string {
 	return string(reply.Buf)
 }
 
+func eachDialect(t *testing.T, test func(t *testing.T, d lua.Dialect)) {
+	t.Run("legacy", func(t *testing.T) { test(t, lua.Legacy) })
+	t.Run("standard", func(t *testing.T) { test(t, lua.Standard) })
+}
+
 func TestAScriptGetsItsKeysAndArguments(t *testing.T) {
-	require.Equal(t, "*2\r\n$3\r\nkey\r\n:42\r\n", eval(t, lua.New(), "return {KEYS[1], ARGV[1] + 1}",
-		lua.Env{Keys: [][]byte{[]byte("key")}, Args: [][]byte{[]byte("41")}}))
+	eachDialect(t, func(t *testing.T, d lua.Dialect) {
+		require.Equal(t, "*2\r\n$3\r\nkey\r\n:42\r\n", eval(t, lua.New(), d, "return {KEYS[1], ARGV[1] + 1}",
+			lua.Env{Keys: [][]byte{[]byte("key")}, Args: [][]byte{[]byte("41")}}))
+	})
 }

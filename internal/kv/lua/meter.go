@@ -40,6 +40,7 @@ func (s *Stopped) Error() string {
 // Memory is counted roughly on the way: texts by their lengths, all else by steps. Only when that sum
 // reaches the limit, what can still be reached is measured, and the script goes on if it is little.
 type meter struct {
+	machine  *Machine // see machineOf
 	steps    int64
 	maxSteps int64
 	maxBytes int64
@@ -51,7 +52,7 @@ type meter struct {
 }
 
 func (t *meter) start(steps, bytes int64, measure func() (bytes, steps int64)) {
-	*t = meter{maxSteps: steps, maxBytes: bytes, measure: measure, memory: bytes / bytesPerStep}
+	*t = meter{machine: t.machine, maxSteps: steps, maxBytes: bytes, measure: measure, memory: bytes / bytesPerStep}
 	t.next = min(t.maxSteps, t.memory)
 }
 

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	vm "github.com/yuin/gopher-lua"
-	"github.com/yuin/gopher-lua/ast"
 	"github.com/yuin/gopher-lua/parse"
 )
 
@@ -16,10 +15,11 @@ const MaxSource = 1 << 20
 
 // Program is a compiled script or library. It does not change, and all machines may share it.
 type Program struct {
-	main  *vm.FunctionProto
-	name  string
-	flags Flags
-	calls *calls
+	dialect Dialect
+	main    *vm.FunctionProto
+	name    string
+	flags   Flags
+	calls   *calls
 }
 
 // Name is the name that a library has.
@@ -70,60 +70,31 @@ func flagNamed(name string) (Flags, bool) {
 }
 
 // Compile reads a script for EVAL. The text of an error is the one to answer.
-func Compile(source []byte) (*Program, error) {
+func (d Dialect) Compile(source []byte) (*Program, error) {
 	text := string(source)
 	flags, first, err := scriptHeader(text)
 	if err != nil {
 		return nil, fmt.Errorf("ERR %w", err)
 	}
-	main, calls, err := compile(text[first:], "user_script")
+	main, calls, err := d.compile(text[first:], "user_script")
 	if err != nil {
 		return nil, fmt.Errorf("ERR Error compiling script (new function): %w", err)
 	}
-	return &Program{main: main, flags: flags, calls: calls}, nil
+	return &Program{dialect: d, main: main, flags: flags, calls: calls}, nil
 }
 
 // CompileLibrary reads a library for FUNCTION LOAD. The text of an error is the one to answer.
-func CompileLibrary(source []byte) (*Program, error) {
+func (d Dialect) CompileLibrary(source []byte) (*Program, error) {
 	text := string(source)
 	name, first, err := libraryHeader(text)
 	if err != nil {
 		return nil, fmt.Errorf("ERR %w", err)
 	}
-	main, calls, err := compile(text[first:], "user_function")
+	main, calls, err := d.compile(text[first:], "user_function")
 	if err != nil {
 		return nil, fmt.Errorf("ERR Error compiling function: %w", err)
 	}
-	return &Program{main: main, name: name, calls: calls}, nil
-}
-
-// compile makes a function of a text, which errors call chunk, and says what it calls.
-func compile(text, chunk string) (main *vm.FunctionProto, called *calls, err error) {
-	if len(text) > MaxSource {
-		return nil, nil, fmt.Errorf("%s: the script is longer than %d bytes", chunk, MaxSource)
-	}
-	defer func() { // gopher-lua panics where it did not expect a tree
-		if problem := recover(); problem != nil {
-			err = fmt.Errorf("%s: %v", chunk, problem)
-		}
-	}()
-	statements, err := parse.Parse(strings.NewReader(text), chunk)
-	if err != nil {
-		return nil, nil, syntaxError(err, text, chunk)
-	}
-	body, called, err := rewrite(statements)
-	if err != nil {
-		return nil, nil, fmt.Errorf("%s:%w", chunk, err)
-	}
-	outer, err := vm.Compile([]ast.Stmt{declareHidden(), body}, chunk)
-	var limit *vm.CompileError
-	if errors.As(err, &limit) {
-		return nil, nil, fmt.Errorf("%s:%d: %s", chunk, limit.Line, limit.Message)
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	return outer.FunctionPrototypes[0], called, nil
+	return &Program{dialect: d, main: main, name: name, calls: calls}, nil
 }
 
 // syntaxError words an error of the parser as Lua does.

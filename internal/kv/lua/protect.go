@@ -45,15 +45,21 @@ func valuesFrom(L *vm.LState, first int) []vm.LValue {
 // stack returns one that nobody uses.
 func (m *Machine) stack() *vm.LState {
 	if m.level == len(m.stacks) {
-		main := m.stacks[0]
-		main.RemoveContext() // else the new one would get a child of it, and a goroutine
-		L, _ := main.NewThread()
-		main.SetContext(&m.meter)
-		L.SetContext(&m.meter)
-		m.stacks = append(m.stacks, L)
+		m.stacks = append(m.stacks, m.newStack(protectedDepth))
 	}
 	L := m.stacks[m.level]
 	L.Env = m.stacks[0].Env
+	return L
+}
+
+// newStack makes a stack with room for so many nested calls.
+func (m *Machine) newStack(depth int) *vm.LState {
+	main := m.stacks[0]
+	main.Options.CallStackSize = depth
+	main.RemoveContext() // else the new one would get a child of it, and a goroutine
+	L, _ := main.NewThread()
+	main.SetContext(&m.meter)
+	L.SetContext(&m.meter)
 	return L
 }
 
@@ -61,7 +67,7 @@ func (m *Machine) stack() *vm.LState {
 // write down the whole stack, which takes the square of its depth.)
 func callTraced(L *vm.LState) int {
 	L.Panic = func(L *vm.LState) {
-		panic(&vm.ApiError{Type: vm.ApiErrorRun, Object: L.Get(-1), StackTrace: "at " + innermost(L)})
+		panic(&vm.ApiError{Type: vm.ApiErrorRun, Object: withCulprit(L, L.Get(-1)), StackTrace: "at " + innermost(L)})
 	}
 	L.Call(L.GetTop()-1, vm.MultRet)
 	return L.GetTop()
@@ -121,8 +127,5 @@ func (m *Machine) tryCall(L *vm.LState, f vm.LValue, args ...vm.LValue) ([]vm.LV
 
 func pushAll(L *vm.LState, first vm.LValue, rest []vm.LValue) int {
 	L.Push(first)
-	for _, v := range rest {
-		L.Push(v)
-	}
-	return len(rest) + 1
+	return 1 + pushValues(L, rest)
 }

@@ -182,9 +182,13 @@ func sha1Hex(L *vm.LState) int {
 		failReply(L, "wrong number of arguments")
 	}
 	text, _ := textual(L.Get(1))
-	sum := sha1.Sum([]byte(text))
-	L.Push(vm.LString(hex.EncodeToString(sum[:])))
+	L.Push(vm.LString(digest(text)))
 	return 1
+}
+
+func digest(text string) string {
+	sum := sha1.Sum([]byte(text))
+	return hex.EncodeToString(sum[:])
 }
 
 // onlyText returns the argument of a function that takes one text. It returns false after it returned an

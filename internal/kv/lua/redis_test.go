@@ -14,20 +14,22 @@ import (
 // testdata/redis.jsonl has random expressions and what Redis 7.2 answered to them. Its first line is the
 // text before each of them. Characters stand for bytes.
 func TestExpressionsGiveWhatTheyGiveInRedis(t *testing.T) {
-	file, err := os.Open("testdata/redis.jsonl")
-	require.NoError(t, err)
-	defer file.Close()
-	m, before := lua.New(), ""
-	for lines := bufio.NewScanner(file); lines.Scan(); {
-		var expression [2]string
-		require.NoError(t, json.Unmarshal(lines.Bytes(), &expression))
-		if before == "" {
-			before = expression[0]
-			continue
+	eachDialect(t, func(t *testing.T, d lua.Dialect) {
+		file, err := os.Open("testdata/redis.jsonl")
+		require.NoError(t, err)
+		defer file.Close()
+		m, before := lua.New(), ""
+		for lines := bufio.NewScanner(file); lines.Scan(); {
+			var expression [2]string
+			require.NoError(t, json.Unmarshal(lines.Bytes(), &expression))
+			if before == "" {
+				before = expression[0]
+				continue
+			}
+			got := eval(t, m, d, before+expression[0]+")", lua.Env{})
+			require.Contains(t, got, toBytes(expression[1]), expression[0])
 		}
-		got := eval(t, m, before+expression[0]+")", lua.Env{})
-		require.Contains(t, got, toBytes(expression[1]), expression[0])
-	}
+	})
 }
 
 func toBytes(text string) string {

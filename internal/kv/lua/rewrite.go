@@ -38,22 +38,21 @@ func declareHidden() ast.Stmt {
 	return declaration
 }
 
-// rewriter changes a syntax tree so that gopher-lua compiles what Lua 5.1 means.
+// rewriter works around some bugs of gopher-lua's compiler. Only the Legacy dialect uses it, so it must not change.
 type rewriter struct {
 	functions int  // around the current place
 	varArgs   bool // the main function uses ...
 	depth     int
 	names     int // and constants: the compiler looks for each among all before
-	calls     calls
 	err       error
 }
 
-// rewrite returns the statement "return function(...) statements end", and what the statements call.
-func rewrite(statements []ast.Stmt) (ast.Stmt, *calls, error) {
+// rewrite returns the statement "return function(...) statements end".
+func rewrite(statements []ast.Stmt) (ast.Stmt, error) {
 	r := &rewriter{}
 	body := r.block(statements)
 	if r.err != nil {
-		return nil, nil, r.err
+		return nil, r.err
 	}
 	main := &ast.FunctionExpr{ParList: &ast.ParList{HasVargs: r.varArgs}, Stmts: body}
 	last := 1
@@ -65,7 +64,7 @@ func rewrite(statements []ast.Stmt) (ast.Stmt, *calls, error) {
 	result := &ast.ReturnStmt{Exprs: []ast.Expr{main}}
 	result.SetLine(1)
 	result.SetLastLine(last)
-	return result, &r.calls, nil
+	return result, nil
 }
 
 func (r *rewriter) fail(line int, format string, args ...any) {
@@ -89,10 +88,8 @@ func (r *rewriter) statement(s ast.Stmt) ast.Stmt {
 	defer func() { r.depth-- }()
 	switch s := s.(type) {
 	case *ast.AssignStmt:
-		r.calls.keys.assignment(s)
 		return r.assignment(s)
 	case *ast.LocalAssignStmt:
-		r.calls.declaration(s)
 		r.all(s.Exprs)
 		_, isFunction := first(s.Exprs).(*ast.FunctionExpr)
 		if len(s.Names) == 1 && isFunction && s.LastLine() == 0 {
@@ -115,7 +112,6 @@ func (r *rewriter) statement(s ast.Stmt) ast.Stmt {
 		r.block(s.Then)
 		r.block(s.Else)
 	case *ast.NumberForStmt:
-		r.calls.keys.set(s.Name, false)
 		s.Init = r.bound(s.Init, "initial value")
 		s.Limit = r.bound(s.Limit, "limit")
 		if s.Step != nil {
@@ -123,7 +119,6 @@ func (r *rewriter) statement(s ast.Stmt) ast.Stmt {
 		}
 		r.block(s.Stmts)
 	case *ast.GenericForStmt:
-		r.calls.keys.loop(s)
 		r.all(s.Exprs)
 		r.block(s.Stmts)
 	case *ast.FuncDefStmt:

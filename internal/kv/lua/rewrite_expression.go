@@ -19,7 +19,6 @@ func (r *rewriter) expression(e ast.Expr) ast.Expr {
 		return e
 	}
 	defer func() { r.depth-- }()
-	r.calls.expression(e)
 	switch e := e.(type) {
 	case *ast.NumberExpr:
 		r.name(e.Line())
@@ -79,9 +78,6 @@ func isWhole(e ast.Expr) bool {
 }
 
 func (r *rewriter) function(e *ast.FunctionExpr) {
-	if e.ParList != nil {
-		r.calls.keys.setAll(e.ParList.Names, nil)
-	}
 	r.functions++
 	r.block(e.Stmts)
 	r.functions--

@@ -17,7 +17,7 @@ func (m *Machine) tableSort(L *vm.LState) int {
 	if !isAbsent(L, 2) {
 		argFunction(L, 2)
 	}
-	s := sorter{m: m, L: L, less: L.Get(2), list: make([]vm.LValue, t.Len())}
+	s := sorter{m: m, L: L, less: L.Get(2), list: make([]vm.LValue, m.length(t))}
 	m.take(L, len(s.list)*slotBytes)
 	for i := range s.list {
 		s.list[i] = t.RawGetInt(i + 1)

@@ -41,7 +41,7 @@ func BenchmarkStep(b *testing.B) {
 		{"redis.call", "redis.call('get', 'key')"},
 		{"redis.pcall of an error", "redis.pcall('fail')"},
 	} {
-		p, err := lua.Compile([]byte("local t, f = {}, function(x) return x end for i = 1, 1e9 do " + work.script + " end"))
+		p, err := lua.Standard.Compile([]byte("local t, f = {}, function(x) return x end for i = 1, 1e9 do " + work.script + " end"))
 		if err != nil {
 			b.Fatal(work.name, err)
 		}

@@ -36,6 +36,9 @@ func (m *Machine) store(L *vm.LState, t *vm.LTable, key, value vm.LValue) {
 
 func (m *Machine) storeAt(L *vm.LState, t *vm.LTable, i int, value vm.LValue) {
 	length := t.Len()
+	if m.dialect != Legacy {
+		m.noteStore(L, t, i, length, value)
+	}
 	switch {
 	case value != vm.LNil:
 		if i > length+1 {
@@ -128,6 +131,9 @@ func (m *Machine) next(L *vm.LState, t *vm.LTable, key vm.LValue) (vm.LValue, vm
 		}
 	}
 	following, value := t.Next(key)
+	if following == vm.LValue(layoutKey) {
+		following, value = t.Next(following)
+	}
 	if k, ok := following.(vm.LNumber); ok && int(k) > before+16 {
 		m.spend(L, (int(k)-before)/16) // nothing was there for long
 	}

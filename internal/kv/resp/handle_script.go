@@ -25,6 +25,7 @@ func (c *conn) enterScript(spec *command.Spec, args [][]byte) (*command.Spec, []
 		c.server.scripts.Forget()
 	case spec == loadScript:
 		c.server.scripts.Keep(args[2])
+		return scripts.Load(spec, args, c.server.options.Backend.Format())
 	case spec == scriptsExist:
 		return scripts.Question(spec, c.server.scripts.Known(args))
 	case scripts.IsQuestion(spec):
@@ -32,7 +33,7 @@ func (c *conn) enterScript(spec *command.Spec, args [][]byte) (*command.Spec, []
 	case scripts.Runs(spec):
 		by := scripts.Asker{
 			Database: c.inDatabase(), Databases: c.server.options.Backend.Layout(), InTransaction: c.multi != nil, Texts: c.server.scripts,
-			OnlyReads: c.server.options.Backend.OnlyReads,
+			OnlyReads: c.server.options.Backend.OnlyReads, Format: c.server.options.Backend.Format(),
 			// Who may be told what was, and who is paused when it writes, has said so of commands that read by name.
 			AsWrite: c.readAny || c.server.pause.active.Load(),
 		}
@@ -76,7 +77,7 @@ func functionChange(c *conn, args [][]byte, r *command.Reply) {
 		change = lessLibrary
 	}
 	later := c.answerLater(r, func(r *command.Reply) {
-		decided := ask(change, args)
+		decided := ask(change, scripts.LibraryChange(args, c.server.options.Backend.Format()))
 		parts, ok := command.Elements(decided.Buf)
 		if !ok {
 			r.Buf = append(r.Buf, decided.Buf...)

@@ -16,8 +16,8 @@ import (
 //
 //	RINGKV.RUN asked refusal rights name text numkeys [anchor] [key ...] [arg ...]
 //
-// asked is the client's command, such as evalsha. refusal is the error that commands get which need memory;
-// empty: there is enough. rights are those of the user, see Rights; empty: all. name is the digest of the
+// asked is the client's command, such as evalsha, with the mark of its dialect. refusal is the error that commands get which
+// need memory; empty: there is enough. rights are those of the user, see Rights; empty: all. name is the digest of the
 // script, or the name of a function. text is that of the script; empty: the partition has it. The anchor
 // is there in whole databases, and counted among the keys.
 const (
@@ -45,6 +45,8 @@ type Asker struct {
 	OnlyReads func(function string) bool
 	// Texts are the scripts that the server knows.
 	Texts *Texts
+	// Format is the batch format that the cluster allows. It selects the dialect of Lua.
+	Format int
 }
 
 // Command returns the internal command for one that runs a script. The keys have their stored names already.
@@ -64,19 +66,20 @@ func Command(spec *command.Spec, args [][]byte, by *Asker) (*command.Spec, [][]b
 			text = empty
 		}
 	}
-	run := runName
+	run, dialect := runName, dialectFor(by.Format)
 	switch {
-	case spec.Flags&command.ReadOnly != 0, onlyReads(text), isFunction(spec.Name) && by.OnlyReads != nil && by.OnlyReads(string(name)):
+	case spec.Flags&command.ReadOnly != 0, onlyReads(dialect, text), isFunction(spec.Name) && by.OnlyReads != nil && by.OnlyReads(string(name)):
 		run = readName
 	// The first time it is a write: then the partition has the text, too, for who comes by another node.
-	case before && !by.InTransaction && !by.AsWrite && surelyReads(spec.Table(), text):
+	case before && !by.InTransaction && !by.AsWrite && surelyReads(spec.Table(), dialect, text):
 		run = readName
 	}
 	if by.InTransaction && len(text) > 0 {
 		name = nil // see keep
 	}
 	out := make([][]byte, fixedArgs, len(args)+fixedArgs)
-	out[0], out[askedAt], out[rightsAt], out[nameAt], out[textAt], out[countAt] = []byte(run), []byte(spec.Name), by.Rights, name, text, args[2]
+	out[0], out[askedAt], out[rightsAt] = []byte(run), mark(spec.Name, dialect), by.Rights
+	out[nameAt], out[textAt], out[countAt] = name, text, args[2]
 	if n, ok := command.ParseInt(args[2]); ok && n >= 0 && n <= int64(len(args)-3) && by.Databases.IsWhole(by.Database) {
 		out[countAt] = strconv.AppendInt(nil, n+1, 10)
 		out = append(out, ring.Anchor(by.Database))
@@ -88,17 +91,17 @@ func Command(spec *command.Spec, args [][]byte, by *Asker) (*command.Spec, [][]b
 func Runs(spec *command.Spec) bool { return spec.Group == "scripting" && spec.HasKeys() }
 
 // onlyReads tells whether a script says that it does not write.
-func onlyReads(text []byte) bool {
+func onlyReads(d lua.Dialect, text []byte) bool {
 	if !bytes.HasPrefix(text, []byte("#!")) {
 		return false
 	}
-	p, err := programs.script(text)
+	p, err := programs.script(d, text)
 	return err == nil && p.Flags()&lua.NoWrites != 0
 }
 
 // surelyReads tells whether all commands that a script may call are known, and only read their keys.
-func surelyReads(table *command.Table, text []byte) bool {
-	p, err := programs.script(text)
+func surelyReads(table *command.Table, d lua.Dialect, text []byte) bool {
+	p, err := programs.script(d, text)
 	if err != nil {
 		return false
 	}
@@ -120,7 +123,7 @@ func reachesOut(run *command.Spec, args [][]byte) bool {
 // usesUndeclaredKeys reports whether a script may use keys outside KEYS. It returns false only if the script's text proves
 // that it does not; a function, or a script whose text the call does not carry, may.
 func usesUndeclaredKeys(run *command.Spec, args [][]byte) bool {
-	p, err := programs.script(args[textAt])
+	p, err := programs.script(dialectOf(args), args[textAt])
 	return len(args[textAt]) == 0 || err == nil && !p.Keeps(func(name string, areKeys []bool) bool {
 		spec := run.Table().Lookup([]byte(name))
 		switch {
@@ -138,10 +141,11 @@ func usesUndeclaredKeys(run *command.Spec, args [][]byte) bool {
 // asked returns the arguments that the client has sent.
 func asked(args [][]byte) [][]byte {
 	first := args[nameAt]
-	if !isFunction(string(args[askedAt])) && !isDigest(string(args[askedAt])) {
+	name, _ := askedFor(args)
+	if !isFunction(string(name)) && !isDigest(string(name)) {
 		first = args[textAt]
 	}
-	out := [][]byte{args[askedAt], first, args[countAt]}
+	out := [][]byte{name, first, args[countAt]}
 	rest := args[fixedArgs:]
 	if len(rest) > 0 && ring.IsMarked(rest[0]) {
 		n, _ := command.ParseInt(args[countAt])

@@ -10,6 +10,8 @@
 // A script that fails leaves what it wrote until then, as in Redis. One that was stopped, because it took too many steps or
 // too much memory, leaves nothing.
 //
+// Each command names the dialect of Lua that it runs in, so old log entries replay as they ran: see standardMark.
+//
 // # Where texts are
 //
 // SCRIPT LOAD puts a script into every partition. EVAL leaves it in the partition where it ran, which forgets

@@ -21,25 +21,29 @@ const (
 )
 
 // findFunction finds a function, or adds the error reply.
-func findFunction(st *store.Store, name string, r *command.Reply) (p program, ok bool) {
+func findFunction(st *store.Store, d lua.Dialect, name string, r *command.Reply) (p program, ok bool) {
 	library := st.Document(store.Libraries, functionPrefix+strings.ToLower(name))
 	if library == nil {
 		r.Error("ERR Function not found")
 		return p, false
 	}
-	l, err := openLibrary(st.Document(store.Libraries, string(library)))
-	if err != nil {
-		r.Error(err.Error())
-		return p, false
+	code := st.Document(store.Libraries, string(library))
+	for _, d := range [...]lua.Dialect{d, otherDialect(d)} { // see openStored
+		l, err := openLibrary(d, code)
+		if err != nil {
+			continue
+		}
+		if i := slices.IndexFunc(l.functions, func(f lua.Function) bool { return strings.EqualFold(f.Name, name) }); i >= 0 {
+			return program{Program: l.Program, flags: l.functions[i].Flags | lua.Declared, function: l.functions[i].Name}, true
+		}
 	}
-	i := slices.IndexFunc(l.functions, func(f lua.Function) bool { return strings.EqualFold(f.Name, name) })
-	f := l.functions[i]
-	return program{Program: l.Program, flags: f.Flags | lua.Declared, function: f.Name}, true
+	r.Error("ERR Function not found")
+	return p, false
 }
 
 // OnlyReads tells whether a function that the partition has says that it does not write. It needs the lock for reading.
 func OnlyReads(st *store.Store, function string) bool {
-	p, ok := findFunction(st, function, new(command.Reply))
+	p, ok := findFunction(st, lua.Standard, function, new(command.Reply))
 	return ok && p.flags&lua.NoWrites != 0
 }
 
@@ -50,9 +54,9 @@ type library struct {
 }
 
 // openLibrary compiles a library. The text of an error is the reply.
-func openLibrary(code []byte) (*library, error) {
-	return get(&programs.libraries, code, func(code []byte) (*library, error) {
-		p, err := lua.CompileLibrary(code)
+func openLibrary(d lua.Dialect, code []byte) (*library, error) {
+	return get(&programs.libraries[d], code, func(code []byte) (*library, error) {
+		p, err := d.CompileLibrary(code)
 		if err != nil {
 			return nil, err
 		}
@@ -61,6 +65,21 @@ func openLibrary(code []byte) (*library, error) {
 		functions, err := machine.Functions(p)
 		return &library{p, functions}, err
 	})
+}
+
+// openStored compiles a library that was accepted earlier, perhaps in the other dialect. If it works only there, it is used so.
+func openStored(d lua.Dialect, code []byte) (*library, error) {
+	if l, err := openLibrary(d, code); err == nil {
+		return l, nil
+	}
+	return openLibrary(otherDialect(d), code)
+}
+
+func otherDialect(d lua.Dialect) lua.Dialect {
+	if d == lua.Legacy {
+		return lua.Standard
+	}
+	return lua.Legacy
 }
 
 // libraries are all of a partition, by name.
@@ -77,8 +96,8 @@ func allLibraries(st *store.Store) libraries {
 }
 
 // add adds a library, and returns its name or why that is impossible.
-func (l libraries) add(code []byte, replace bool) (name string, err error) {
-	opened, err := openLibrary(code)
+func (l libraries) add(d lua.Dialect, code []byte, replace bool) (name string, err error) {
+	opened, err := openLibrary(d, code)
 	if err != nil {
 		return "", err
 	}
@@ -90,7 +109,7 @@ func (l libraries) add(code []byte, replace bool) (name string, err error) {
 		if other == name {
 			continue
 		}
-		o, err := openLibrary(code)
+		o, err := openStored(d, code)
 		if err != nil {
 			return "", err
 		}
@@ -105,7 +124,7 @@ func (l libraries) add(code []byte, replace bool) (name string, err error) {
 }
 
 // save puts the libraries on the shelf, as the next change.
-func (l libraries) save(st *store.Store) error {
+func (l libraries) save(st *store.Store, d lua.Dialect) error {
 	number, _ := tally(st, store.Libraries)
 	size := uint64(0)
 	for _, code := range l {
@@ -115,9 +134,9 @@ func (l libraries) save(st *store.Store) error {
 		return fmt.Errorf("ERR all libraries together may have %d MiB", maxLibraryBytes>>20)
 	}
 	clearShelf(st, store.Libraries)
-	for name, code := range l {
-		st.PutDocument(store.Libraries, name, code)
-		opened, err := openLibrary(code)
+	for _, name := range l.names() { // in a fixed order: in another dialect two libraries may register the same name
+		st.PutDocument(store.Libraries, name, l[name])
+		opened, err := openStored(d, l[name])
 		if err != nil {
 			return err
 		}
@@ -133,9 +152,9 @@ func (l libraries) save(st *store.Store) error {
 // client, and all documents of the shelf with their names, for the other partitions.
 func changeLibraries(c *command.Context, args [][]byte, r *command.Reply) {
 	all := allLibraries(c.Store)
-	name, err := all.change(args[1:])
+	name, err := all.change(dialectOf(args), args[1:])
 	if err == nil {
-		err = all.save(c.Store)
+		err = all.save(c.Store, dialectOf(args))
 	}
 	if err != nil {
 		r.Error(err.Error())
@@ -154,10 +173,10 @@ func changeLibraries(c *command.Context, args [][]byte, r *command.Reply) {
 }
 
 // change does what FUNCTION LOAD, DELETE, FLUSH or RESTORE asks for.
-func (l libraries) change(args [][]byte) (loaded string, err error) {
+func (l libraries) change(d lua.Dialect, args [][]byte) (loaded string, err error) {
 	switch change := args[1]; {
 	case command.Is(change, "LOAD"):
-		return l.load(args)
+		return l.load(d, args)
 	case command.Is(change, "DELETE"):
 		if _, there := l[string(args[2])]; !there {
 			return "", errText("Library not found")
@@ -171,7 +190,7 @@ func (l libraries) change(args [][]byte) (loaded string, err error) {
 		clear(l)
 		return "", nil
 	}
-	return "", l.restore(args)
+	return "", l.restore(d, args)
 }
 
 type errText string
@@ -179,18 +198,18 @@ type errText string
 func (e errText) Error() string { return "ERR " + string(e) }
 
 // FUNCTION LOAD [REPLACE] function-code
-func (l libraries) load(args [][]byte) (name string, err error) {
+func (l libraries) load(d lua.Dialect, args [][]byte) (name string, err error) {
 	options, code := args[2:len(args)-1], args[len(args)-1]
 	for _, o := range options {
 		if !command.Is(o, "REPLACE") {
 			return "", errText("Unknown option given: " + string(o))
 		}
 	}
-	return l.add(code, len(options) > 0)
+	return l.add(d, code, len(options) > 0)
 }
 
 // FUNCTION RESTORE serialized-value [FLUSH | APPEND | REPLACE]
-func (l libraries) restore(args [][]byte) error {
+func (l libraries) restore(d lua.Dialect, args [][]byte) error {
 	policy := []byte("APPEND")
 	if len(args) == 4 {
 		policy = args[3]
@@ -210,10 +229,10 @@ func (l libraries) restore(args [][]byte) error {
 		clear(l)
 	}
 	for _, code := range codes {
-		if o, err := openLibrary(code); err == nil && l[o.Name()] != nil && !isReplace {
+		if o, err := openLibrary(d, code); err == nil && l[o.Name()] != nil && !isReplace {
 			return errText("Library " + o.Name() + " already exists") // without quotation marks, as Redis has it here
 		}
-		if _, err := l.add(code, isReplace); err != nil {
+		if _, err := l.add(d, code, isReplace); err != nil {
 			return err
 		}
 	}
@@ -287,7 +306,7 @@ func listFunctions(c *command.Context, args [][]byte, r *command.Reply) {
 }
 
 func describe(name string, code []byte, withCode bool, r *command.Reply) {
-	l, err := openLibrary(code)
+	l, err := openStored(lua.Standard, code)
 	if err != nil { // it was compiled before it was stored
 		l = &library{}
 	}

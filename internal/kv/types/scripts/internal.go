@@ -2,23 +2,24 @@ package scripts
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/lua"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // Internal are the commands that servers make of those of clients.
 var Internal = []*command.Spec{
-	running, reading,
+	running, reading, loading,
 	{
 		Name: askName, Arity: -3, Format: format,
 		Flags: command.ReadOnly | command.Internal, Scope: command.Key, Group: "scripting",
 		Run: tell, Asked: func(args [][]byte) [][]byte { return args[1:] },
 	},
 	{
-		Name: "ringkv.library", Arity: -3, Format: format,
+		Name: "ringkv.library", Arity: -3, Format: format, LaterFormat: formatOfDialect,
 		Flags: command.Write | command.DenyOOM | command.Internal, Scope: command.Key, Run: changeLibraries, Group: "scripting",
 	},
 	{
-		Name: "ringkv.lesslibrary", Arity: -3, Format: format, // the same for what makes room
+		Name: "ringkv.lesslibrary", Arity: -3, Format: format, LaterFormat: formatOfDialect, // the same for what makes room
 		Flags: command.Write | command.Internal, Scope: command.Key, Run: changeLibraries, Group: "scripting",
 	},
 	{
@@ -58,16 +59,23 @@ const (
 
 var (
 	running = &command.Spec{
-		Name: runName, Arity: -1 - countAt, Format: format,
+		Name: runName, Arity: -1 - countAt, Format: format, LaterFormat: formatOfDialect,
 		Flags: command.Write | command.DenyOOM | command.Internal, Scope: command.Key, KeySpecs: keysOfRun(command.KeyRW),
 		Run: execute, Asked: asked, Shorten: shorten, WhenFull: whenFull, Group: "scripting", Reaching: true, ReachesOut: reachesOut,
 		Undeclared: usesUndeclaredKeys,
 	}
 	reading = &command.Spec{
-		Name: readName, Arity: -1 - countAt, Format: format,
+		Name: readName, Arity: -1 - countAt, Format: format, LaterFormat: formatOfDialect,
 		Flags: command.ReadOnly | command.Heavy | command.Internal, Scope: command.Key, KeySpecs: keysOfRun(command.KeyRO),
 		Run: execute, Asked: asked, Group: "scripting", Reaching: true, ReachesOut: reachesOut,
 		Undeclared: usesUndeclaredKeys,
+	}
+	// RINGKV.SCRIPT LOAD script is SCRIPT LOAD in the Standard dialect.
+	loading = &command.Spec{
+		Name: "ringkv.script", Arity: 3, Format: standardFormat,
+		Flags: command.Write | command.Internal, Scope: command.Partitions, Merge: command.MergeSame,
+		Run: loadIn(lua.Standard), Group: "scripting",
+		Asked: func(args [][]byte) [][]byte { return [][]byte{[]byte("script"), args[1], args[2]} },
 	}
 )
 

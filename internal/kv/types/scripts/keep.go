@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/lua"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
@@ -92,10 +93,14 @@ func setTally(st *store.Store, shelf store.Shelf, number, size uint64) {
 	st.PutDocument(shelf, "", binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, number), size))
 }
 
-// SCRIPT LOAD script
-func load(c *command.Context, args [][]byte, r *command.Reply) {
-	text, digest := args[2], Digest(args[2])
-	if _, err := programs.script(text); err != nil {
+// loadIn returns SCRIPT LOAD for a dialect, which decides whether the script compiles.
+func loadIn(d lua.Dialect) func(*command.Context, [][]byte, *command.Reply) {
+	return func(c *command.Context, args [][]byte, r *command.Reply) { load(c, d, args[2], r) }
+}
+
+func load(c *command.Context, d lua.Dialect, text []byte, r *command.Reply) {
+	digest := Digest(text)
+	if _, err := programs.script(d, text); err != nil {
 		r.Error(err.Error())
 		return
 	}

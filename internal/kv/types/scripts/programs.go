@@ -6,27 +6,29 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/lua"
 )
 
-// compiled are programs by their text. What a program is follows from that alone, so all partitions share them.
+// compiled are programs by their dialect and text. What a program is follows from these alone, so all partitions share them.
 type compiled struct {
-	scripts   recent[*lua.Program]
-	libraries recent[*library]
+	scripts   [dialects]recent[*lua.Program]
+	libraries [dialects]recent[*library]
 	rights    recent[*rights]
 	machines  sync.Pool
 }
+
+const dialects = lua.Standard + 1
 
 // compiledBytes is how much text the newest programs have that are kept.
 const compiledBytes = 16 << 20
 
 var programs = &compiled{
-	scripts:   recent[*lua.Program]{limit: compiledBytes},
-	libraries: recent[*library]{limit: compiledBytes},
+	scripts:   [dialects]recent[*lua.Program]{{limit: compiledBytes}, {limit: compiledBytes}},
+	libraries: [dialects]recent[*library]{{limit: compiledBytes}, {limit: compiledBytes}},
 	rights:    recent[*rights]{limit: 1 << 20},
 	machines:  sync.Pool{New: func() any { return lua.New() }},
 }
 
 // script returns a script. The text of an error is the reply.
-func (p *compiled) script(text []byte) (*lua.Program, error) {
-	return get(&p.scripts, text, lua.Compile)
+func (p *compiled) script(d lua.Dialect, text []byte) (*lua.Program, error) {
+	return get(&p.scripts[d], text, d.Compile)
 }
 
 // get returns what make makes of a text, from the last time if that was not long ago.

@@ -29,7 +29,8 @@ func execute(c *command.Context, args [][]byte, r *command.Reply) {
 	if c.TakesLong(math.MaxInt) {
 		return
 	}
-	asked := string(args[askedAt])
+	name, _ := askedFor(args)
+	asked := string(name)
 	p, ok := findProgram(c, asked, args, r)
 	if !ok {
 		return
@@ -57,7 +58,7 @@ func execute(c *command.Context, args [][]byte, r *command.Reply) {
 	x.run(p, &env, r)
 }
 
-// direct runs a script that no server has prepared: with all rights.
+// direct runs a script that no server has prepared: with all rights, and in the dialect that such log entries always had.
 func direct(c *command.Context, args [][]byte, r *command.Reply) {
 	spec, run := Command(c.Table.Lookup(args[0]), args, &Asker{Database: c.Database, Databases: c.Databases})
 	spec.Run(c, run, r)
@@ -116,7 +117,7 @@ func nameOf(args [][]byte) []byte {
 // findProgram finds what is to be run, or adds the error reply.
 func findProgram(c *command.Context, asked string, args [][]byte, r *command.Reply) (p program, ok bool) {
 	if isFunction(asked) {
-		return findFunction(c.Store, string(args[nameAt]), r)
+		return findFunction(c.Store, dialectOf(args), string(args[nameAt]), r)
 	}
 	text := args[textAt]
 	if len(text) == 0 {
@@ -126,7 +127,7 @@ func findProgram(c *command.Context, asked string, args [][]byte, r *command.Rep
 		}
 	}
 	var err error
-	if p.Program, err = programs.script(text); err != nil {
+	if p.Program, err = programs.script(dialectOf(args), text); err != nil {
 		r.Error(err.Error())
 		return p, false
 	}

@@ -2,6 +2,7 @@ package scripts
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/lua"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
@@ -45,7 +46,7 @@ var Commands = []*command.Spec{
 			{
 				Name: "load", Syntax: "script", Arity: 3, Format: format,
 				Flags: command.MayWrite | command.NoScript | command.Stale, Scope: command.Partitions, Merge: command.MergeSame,
-				Run:   load,
+				Run:   loadIn(lua.Legacy),
 				Since: "2.6.0", Complexity: "O(N) for N bytes of the script",
 				Summary:    "Makes a script known, and returns its digest for EVALSHA.",
 				Difference: "The whole cluster knows it, until SCRIPT FLUSH. All scripts together may have 64 MiB.",

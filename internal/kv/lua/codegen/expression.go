@@ -1,0 +1,194 @@
+package codegen
+
+import (
+	"math"
+
+	vm "github.com/yuin/gopher-lua"
+	"github.com/yuin/gopher-lua/ast"
+)
+
+// value is the result of an expression: a constant, or the contents of a register. The register is that of a local
+// variable, or the one that was the first free one before the expression.
+type value struct {
+	constant vm.LValue
+	register int
+	// movable: the last instruction alone writes the result, so it can write to any other register instead.
+	movable bool
+}
+
+// evaluate compiles an expression for one result. Constants and local variables need no code.
+func (f *function) evaluate(e ast.Expr) value {
+	f.line = max(f.line, e.Line())
+	if c := f.literal(e); c != nil {
+		return value{constant: c}
+	}
+	base := f.free
+	switch e := e.(type) {
+	case *ast.IdentExpr:
+		return f.read(e.Value)
+	case *ast.AttrGetExpr:
+		table, op := f.inRegister(f.evaluate(e.Object)), vm.OP_GETTABLE
+		if isString(e.Key) {
+			op = vm.OP_GETTABLEKS
+		}
+		return f.result(base, op, table, f.operand(f.evaluate(e.Key)))
+	case *ast.ArithmeticOpExpr:
+		return f.arithmetic(e)
+	case *ast.UnaryMinusOpExpr:
+		v := f.evaluate(e.Expr)
+		if n, ok := v.constant.(vm.LNumber); ok {
+			return value{constant: -n}
+		}
+		return f.result(base, vm.OP_UNM, f.inRegister(v), 0)
+	case *ast.UnaryNotOpExpr:
+		v := f.evaluate(e.Expr)
+		if v.constant != nil {
+			return value{constant: vm.LBool(vm.LVIsFalse(v.constant))}
+		}
+		return f.result(base, vm.OP_NOT, v.register, 0)
+	case *ast.UnaryLenOpExpr:
+		return f.callRuntime(f.runtime.Length, 1, f.arguments(e.Expr))
+	case *ast.StringConcatOpExpr:
+		return f.concatenation(e)
+	case *ast.RelationalOpExpr:
+		return f.comparison(e)
+	case *ast.LogicalOpExpr:
+		return f.logical(e)
+	case *ast.TableExpr:
+		return f.table(e)
+	case *ast.FunctionExpr:
+		return f.closure(e, false)
+	}
+	f.pushResults(e, 1)
+	return value{register: base}
+}
+
+// literal returns the value of nil, true, false, a number or a string, and nil for other expressions.
+func (f *function) literal(e ast.Expr) vm.LValue {
+	switch e := e.(type) {
+	case *ast.NilExpr:
+		return vm.LNil
+	case *ast.TrueExpr:
+		return vm.LTrue
+	case *ast.FalseExpr:
+		return vm.LFalse
+	case *ast.StringExpr:
+		return vm.LString(e.Value)
+	case *ast.NumberExpr:
+		n, ok := f.runtime.Number(e.Value)
+		if !ok {
+			f.fail("malformed number near '%s'", e.Value)
+		}
+		return vm.LNumber(n)
+	}
+	return nil
+}
+
+func (f *function) read(name string) value {
+	switch v := f.variables[name]; {
+	case v == nil:
+		r := f.reserve(1)
+		f.emitWide(vm.OP_GETGLOBAL, r, f.constant(vm.LString(name)))
+		return value{register: r, movable: true}
+	case v.owner != f:
+		return f.result(f.free, vm.OP_GETUPVAL, f.upvalue(v), 0)
+	default:
+		return value{register: v.register}
+	}
+}
+
+// result frees the operands' registers, and emits an instruction that writes to the first of them.
+func (f *function) result(base, op, b, c int) value {
+	f.free = base
+	f.emit(op, f.reserve(1), b, c)
+	return value{register: base, movable: true}
+}
+
+var arithmeticOps = map[string]int{"+": vm.OP_ADD, "-": vm.OP_SUB, "*": vm.OP_MUL, "/": vm.OP_DIV}
+
+func (f *function) arithmetic(e *ast.ArithmeticOpExpr) value {
+	base := f.free
+	if op, ok := arithmeticOps[e.Operator]; ok {
+		left, right := f.evaluate(e.Lhs), f.evaluate(e.Rhs)
+		if folded, ok := f.fold(e.Operator, left, right); ok {
+			return folded
+		}
+		return f.result(base, op, f.operand(left), f.operand(right))
+	}
+	args := f.arguments(e.Lhs, e.Rhs)
+	if folded, ok := f.fold(e.Operator, args.values[0], args.values[1]); ok {
+		f.free = base
+		return folded
+	}
+	if e.Operator == "^" {
+		return f.callRuntime(f.runtime.Power, 1, args)
+	}
+	return f.callRuntime(f.runtime.Modulo, 1, args)
+}
+
+// fold computes an operation on two numeric constants.
+func (f *function) fold(operator string, left, right value) (value, bool) {
+	a, isNumber := left.constant.(vm.LNumber)
+	b, bothAre := right.constant.(vm.LNumber)
+	if !isNumber || !bothAre || b == 0 && operator == "/" {
+		return value{}, false
+	}
+	n := f.runtime.Arithmetic[operator](float64(a), float64(b))
+	return value{constant: vm.LNumber(n)}, !math.IsNaN(n)
+}
+
+// concatenation makes one call of a chain a .. b .. c.
+func (f *function) concatenation(e *ast.StringConcatOpExpr) value {
+	base := f.pushValue(value{constant: f.runtime.Concat})
+	var rest ast.Expr
+	for more := true; more; e, more = rest.(*ast.StringConcatOpExpr) {
+		f.push(e.Lhs)
+		rest = e.Rhs
+	}
+	f.push(rest)
+	f.emit(vm.OP_CALL, base, f.free-base, 2)
+	f.free = base + 1
+	return value{register: base}
+}
+
+// push evaluates an expression into the next register, and returns that.
+func (f *function) push(e ast.Expr) int {
+	r := f.free
+	v := f.evaluate(e)
+	f.free = r
+	return f.pushValue(v)
+}
+
+func (f *function) pushValue(v value) int {
+	r := f.reserve(1)
+	f.load(r, v)
+	return r
+}
+
+// load copies a value to a register.
+func (f *function) load(register int, v value) {
+	switch {
+	case v.constant != nil:
+		f.emitWide(vm.OP_LOADK, register, f.constant(v.constant))
+	case v.register != register:
+		f.emit(vm.OP_MOVE, register, v.register, 0)
+	}
+}
+
+// inRegister returns a register that has the value.
+func (f *function) inRegister(v value) int {
+	if v.constant != nil {
+		return f.pushValue(v)
+	}
+	return v.register
+}
+
+// operand encodes a value for an instruction that accepts a register or one of the first constants.
+func (f *function) operand(v value) int {
+	if v.constant != nil {
+		if i := f.constant(v.constant); i < constantBit {
+			return i | constantBit
+		}
+	}
+	return f.inRegister(v)
+}

@@ -1,0 +1,146 @@
+package lua
+
+import (
+	"math/bits"
+
+	vm "github.com/yuin/gopher-lua"
+)
+
+// tableLayout models how the reference implementation would store a table with holes. The language lets # return any index that
+// is followed by nil; which one Redis returns depends on how many of the integer keys are in the table's array part, and
+// scripts rely on the common cases, such as #{[42]='x'} being 0.
+//
+// A table gets a layout when a store skips an index or its constructor has a nil, in the Standard dialect only. The layout
+// is kept in the table under layoutKey, which iteration skips.
+type tableLayout struct {
+	array     int // the size of the array part
+	hashSlots int // the size of the hash part
+	hashUsed  int
+	otherKeys int // that were not list indexes when the layout was made
+	// keys[b] is the number of list indexes in the range from 2^(b-1)+1 to 2^b.
+	keys [22]int
+}
+
+var layoutKey = &vm.LUserData{Metatable: vm.LNil}
+
+func layoutOf(t *vm.LTable) *tableLayout {
+	if holder, ok := t.RawGetH(layoutKey).(*vm.LUserData); ok {
+		return holder.Value.(*tableLayout)
+	}
+	return nil
+}
+
+// addLayout gives a table the layout that it would have if it had grown one key at a time.
+func (m *Machine) addLayout(L *vm.LState, t *vm.LTable) *tableLayout {
+	l, listed := &tableLayout{}, t.Len()
+	t.ForEach(func(key, _ vm.LValue) {
+		if n, ok := key.(vm.LNumber); ok && n >= 1 && n <= vm.LNumber(listed) && n == vm.LNumber(int(n)) {
+			l.count(int(n), 1)
+		} else {
+			l.otherKeys++
+		}
+	})
+	m.spend(L, tableSteps+(listed+l.otherKeys)/8)
+	l.rehash()
+	t.RawSetH(layoutKey, &vm.LUserData{Value: l, Metatable: vm.LNil})
+	return l
+}
+
+func (l *tableLayout) count(index, change int) { l.keys[bits.Len(uint(index-1))] += change }
+
+func (l *tableLayout) indexes() (n int) {
+	for _, count := range l.keys {
+		n += count
+	}
+	return n
+}
+
+// rehash makes the array part the largest power of two that is more than half full. The hash part gets the other keys.
+func (l *tableLayout) rehash() {
+	indexes, inArray := 0, 0
+	l.array = 0
+	for b, count := range l.keys {
+		if indexes += count; count > 0 && indexes > 1<<b/2 {
+			l.array, inArray = 1<<b, indexes
+		}
+	}
+	l.hashUsed, l.hashSlots = l.otherKeys+indexes-inArray, 0
+	if l.hashUsed > 0 {
+		l.hashSlots = 1 << bits.Len(uint(l.hashUsed-1))
+	}
+}
+
+// noteStore updates a table's layout before t[index] is set. last is the table's largest list index.
+func (m *Machine) noteStore(L *vm.LState, t *vm.LTable, index, last int, value vm.LValue) {
+	l := layoutOf(t)
+	if l == nil {
+		if index <= last+1 || value == vm.LNil {
+			return
+		}
+		l = m.addLayout(L, t)
+	}
+	switch present := t.RawGetInt(index) != vm.LNil; {
+	case present && value == vm.LNil:
+		l.count(index, -1)
+	case !present && value != vm.LNil:
+		if l.count(index, 1); index > l.array {
+			if l.hashUsed++; l.hashUsed > l.hashSlots {
+				l.rehash()
+			}
+		}
+	}
+}
+
+// listItems stores positional items of a table constructor. Its arguments are the table, the number of earlier items, and
+// the items.
+func (m *Machine) listItems(L *vm.LState) int {
+	t, before, n := L.Get(1).(*vm.LTable), int(L.Get(2).(vm.LNumber)), L.GetTop()-2
+	m.spend(L, n/8)
+	l := layoutOf(t)
+	for i := 1; i <= n && l == nil; i++ {
+		if L.Get(2+i) == vm.LNil {
+			l = m.addLayout(L, t)
+		}
+	}
+	if l != nil {
+		l.array = before + n
+	}
+	for i := 1; i <= n; i++ {
+		m.storeAt(L, t, before+i, L.Get(2+i))
+	}
+	return 0
+}
+
+// length returns #t.
+func (m *Machine) length(t *vm.LTable) int {
+	l := layoutOf(t)
+	if l == nil {
+		return t.Len()
+	}
+	// Find an index that is followed by nil between one that has a value, or 0, and one that has none.
+	present, absent := 0, l.array
+	if l.array == 0 || t.RawGetInt(l.array) != vm.LNil {
+		for present, absent = l.array, l.array+1; t.RawGetInt(absent) != vm.LNil; {
+			present, absent = absent, 2*absent
+		}
+	}
+	for absent-present > 1 {
+		if middle := (present + absent) / 2; t.RawGetInt(middle) == vm.LNil {
+			absent = middle
+		} else {
+			present = middle
+		}
+	}
+	return present
+}
+
+// canShiftAtOnce reports whether list elements can be moved without updating a layout. It drops the layout of a table
+// whose holes have all been filled.
+func canShiftAtOnce(t *vm.LTable) bool {
+	l := layoutOf(t)
+	if l != nil && l.indexes() == t.Len() {
+		t.RawSetH(layoutKey, vm.LNil)
+		return true
+	}
+	return l == nil
+}

@@ -1,0 +1,66 @@
+package scripts
+
+import (
+	"bytes"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/lua"
+)
+
+// standardFormat is the first batch format whose scripts use lua.Standard.
+const standardFormat = 5
+
+// standardMark follows the name of the client's command in RINGKV.RUN and RINGKV.LIBRARY, as in "evalsha/5". Without it they use
+// lua.Legacy. The dialect belongs to the command, not to the batch or to the stored script: a command keeps it when it is
+// forwarded, retried or part of a transaction, and a stored script is compiled for each dialect that calls it.
+const standardMark = "/5"
+
+// dialectFor returns the dialect of new commands in a cluster that allows this batch format.
+func dialectFor(format int) lua.Dialect {
+	if format >= standardFormat {
+		return lua.Standard
+	}
+	return lua.Legacy
+}
+
+func mark(name string, d lua.Dialect) []byte {
+	if d == lua.Legacy {
+		return []byte(name)
+	}
+	return append(append(make([]byte, 0, len(name)+len(standardMark)), name...), standardMark...)
+}
+
+// askedFor returns the name of the client's command and the dialect, from the arguments of RINGKV.RUN or RINGKV.LIBRARY.
+func askedFor(args [][]byte) (name []byte, d lua.Dialect) {
+	name, marked := bytes.CutSuffix(args[askedAt], []byte(standardMark))
+	if marked {
+		return name, lua.Standard
+	}
+	return name, lua.Legacy
+}
+
+func dialectOf(args [][]byte) lua.Dialect {
+	_, d := askedFor(args)
+	return d
+}
+
+// formatOfDialect is the LaterFormat of the commands that can have the mark.
+func formatOfDialect(args [][]byte) int {
+	if dialectOf(args) == lua.Legacy {
+		return 0
+	}
+	return standardFormat
+}
+
+// Load returns the command that executes SCRIPT LOAD in a cluster that allows this batch format.
+func Load(spec *command.Spec, args [][]byte, format int) (*command.Spec, [][]byte) {
+	if dialectFor(format) == lua.Legacy {
+		return spec, args
+	}
+	return loading, append([][]byte{[]byte(loading.Name)}, args[1:]...)
+}
+
+// LibraryChange returns the arguments of RINGKV.LIBRARY for those of a FUNCTION command, in a cluster that allows this batch format.
+func LibraryChange(args [][]byte, format int) [][]byte {
+	return append([][]byte{mark("function", dialectFor(format))}, args[1:]...)
+}

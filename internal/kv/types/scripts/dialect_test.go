@@ -1,0 +1,105 @@
+package scripts_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/catalog/catalogtest"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/types/scripts"
+)
+
+// miscompiled is 60 in the legacy dialect, and 0 in Lua.
+const miscompiled = "local ttl = 60 ttl = redis.call('get', 'absent') and 1 return redis.call('incrby', 'n', ttl or 0) * 0 + (ttl or 0)"
+
+// replica applies commands as they are in the log.
+type replica struct {
+	t *testing.T
+	c *command.Context
+}
+
+func (r replica) apply(args [][]byte) string {
+	var reply command.Reply
+	require.NoError(r.t, catalog.Commands.Apply(r.c, args, &reply))
+	return strings.TrimSpace(strings.ReplaceAll(string(reply.Buf), "\r\n", " "))
+}
+
+// send applies what a node makes of a client's command in a cluster that allows a batch format, which the entry must have.
+func (r replica) send(format int, line ...string) string {
+	args := entryOf(format, line...)
+	require.Equal(r.t, format, catalog.Commands.Executable(args).NeededFormat(args), line)
+	return r.apply(args)
+}
+
+func toArgs(line ...string) [][]byte {
+	args := make([][]byte, len(line))
+	for i, word := range line {
+		args[i] = []byte(word)
+	}
+	return args
+}
+
+func entryOf(format int, line ...string) [][]byte {
+	args := toArgs(line...)
+	switch line[0] {
+	case "function":
+		return append(toArgs("ringkv.library"), scripts.LibraryChange(args, format)...)
+	case "script":
+		_, args = scripts.Load(catalog.Commands.Executable(args), args, format)
+	default:
+		_, args = scripts.Command(catalog.Commands.Lookup(args[0]), args, &scripts.Asker{Format: format})
+	}
+	return args
+}
+
+func TestOldEntriesReplayAsTheyRan(t *testing.T) {
+	r := replica{t, catalogtest.NewContext()}
+	require.Equal(t, ":0", r.send(5, "eval", miscompiled, "0"), "this also fills the cache of programs")
+	require.Equal(t, ":60", r.apply(toArgs("ringkv.run", "eval", "", "", "", miscompiled, "0")))
+	require.Equal(t, ":60", r.apply(toArgs("eval", miscompiled, "0")))
+	require.Equal(t, "$3 120", catalogtest.Run(t, r.c, "GET", "n"))
+	for _, script := range []string{"return coroutine", "return os", "local goto", "return cjson.decode_array_with_array_mt()"} {
+		require.Regexp(t, "^-ERR", r.apply(toArgs("ringkv.run", "eval", "", "", "", script, "0")), script)
+	}
+	require.Equal(t, ":42", r.apply(toArgs("ringkv.run", "eval", "", "", "", "return #{[42] = 1}", "0")))
+}
+
+func TestTheCallSelectsTheDialectOfStoredCode(t *testing.T) {
+	digest := string(scripts.Digest([]byte(miscompiled)))
+	for _, storedIn := range []int{4, 5} {
+		r := replica{t, catalogtest.NewContext()}
+		require.Equal(t, "$40 "+digest, r.send(storedIn, "script", "load", miscompiled))
+		require.Contains(t, r.send(storedIn, "function", "load", "#!lua name=l\nredis.register_function('f', function() "+miscompiled+" end)"), "$1 l")
+		for format, want := range map[int]string{4: ":60", 5: ":0"} {
+			require.Equal(t, want, r.send(format, "evalsha", digest, "0"))
+			require.Equal(t, want, r.send(format, "fcall", "f", "0"))
+			require.Equal(t, want, r.send(format, "eval", miscompiled, "0"))
+
+			var transaction command.Transaction
+			run := entryOf(format, "evalsha", digest, "0")
+			transaction.Add(catalog.Commands.Lookup(run[0]), run, 2)
+			spec, args := transaction.Command(nil)
+			require.Equal(t, format, spec.NeededFormat(args), "a transaction needs the format of its scripts")
+		}
+	}
+}
+
+func TestTheDialectDecidesWhatCanBeLoaded(t *testing.T) {
+	r := replica{t, catalogtest.NewContext()}
+	const library = "#!lua name=l\nlocal goto = 7 redis.register_function('f', function() return goto end)"
+	require.Regexp(t, "^-ERR Error compiling", r.send(4, "script", "load", "local goto"))
+	require.Regexp(t, "^-ERR Error compiling", r.send(4, "function", "load", library))
+	require.Regexp(t, `^\$40 `, r.send(5, "script", "load", "local goto"))
+	require.Regexp(t, `^\*`, r.send(5, "function", "load", library))
+	require.Equal(t, ":7", r.send(4, "fcall", "f", "0"), "from a node that has not heard of the new format yet")
+}
+
+func TestAFunctionThatOnlyTheLegacyDialectRegistersKeepsWorking(t *testing.T) {
+	r := replica{t, catalogtest.NewContext()}
+	r.send(4, "function", "load", "#!lua name=l\nlocal t, name = {}, 'old' name = t.x and 'x'\n"+
+		"redis.register_function(name or 'new', function() return 1 end)")
+	require.Equal(t, ":1", r.send(5, "fcall", "old", "0"))
+}
