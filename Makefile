@@ -16,7 +16,12 @@ DB           ?= https://vuln.go.dev
 
 # The kind cluster's own file: nobody's kubeconfig is touched, whatever KUBECONFIG says outside.
 kind_config := $(CURDIR)/build/kubeconfig
-go_build    := CGO_ENABLED=0 go build -trimpath -ldflags '-s -w'
+
+# Binaries, tests, the linter and the tools are compiled alike, so each dependency is compiled once, and without a C compiler.
+export CGO_ENABLED := 0
+export GOFLAGS     := $(sort -trimpath $(shell go env GOFLAGS))
+
+go_build    := go build -ldflags '-s -w'
 packages    := go list ./... | grep -v -e /test/e2e -e /test/compat
 
 .DEFAULT_GOAL := help
@@ -68,7 +73,7 @@ console-packages: # what checks the console's JavaScript
 	  npm ci --prefix build/console --no-audit --no-fund --ignore-scripts || { rm -f build/console/package-lock.json; exit 1; }; }
 
 test-race: ## Run the data path's tests under the race detector, the long ones shortened
-	go test -race -short -timeout 20m ./internal/kv/... ./internal/load/...
+	CGO_ENABLED=1 go test -race -short -timeout 20m ./internal/kv/... ./internal/load/...
 
 lint: console-packages ## Check style, common mistakes and the allowed import directions
 	@linter=$$(hack/tool golangci-lint) && "$$linter" run

@@ -19,7 +19,7 @@ func TestLibrariesOfOneRedisKnowThatTheyCanTryAgain(t *testing.T) {
 	c.do("SET k v", plain)
 	c.do("GET k", "$-1\r\n")
 	c.send("SET k v\r\nGET other\r\n")
-	c.expect(down + "$-1\r\n")
+	c.expect(down + down) // the read follows the write through the log
 	c.send("GET k\r\nSET k v\r\n")
 	c.expect("$-1\r\n" + down)
 	c.send("MULTI\r\nSET k v\r\nEXEC\r\n")
