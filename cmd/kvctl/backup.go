@@ -273,30 +273,34 @@ func newBackupListCommand(s *session) *cobra.Command {
 		Short:   "List the backups, and up to when the cluster can be restored",
 		Long: `List the backups that are in their place, the newest first.
 
-With an archived log, every moment from a backup's TAKEN to its RESTORABLE TO can be restored. VERIFIED is when it was last read back whole.`,
+With an archived log, every moment from a backup's TAKEN to its RESTORABLE TO can be restored. VERIFIED is when it was last read back whole.
+
+With --from, no cluster is needed: this machine reads the location, and lists the clusters that have backups in it.`,
+		Example: `  kvctl backup ls
+  kvctl backup ls --from s3://acme/shop
+  kvctl backup ls --from s3://acme/shop --of web/shop`,
 		Args: cobra.NoArgs,
 	}
 	all := cmd.Flags().Bool("all", false, "also those that were never finished and cannot be restored")
 	out := outputFlag(cmd, "wide", "json", "yaml")
-	cmd.RunE = s.onBackups(out, func(b *backups, _ []string) error {
+	location := new(locationFlags)
+	location.register(cmd)
+	cmd.RunE = location.orElse(out, all, s.onBackups(out, func(b *backups, _ []string) error {
 		w := forPeople(cmd.OutOrStdout())
 		if done, err := out.data(w, b.status); done {
 			return err
 		}
-		return printBackups(w, b, *all, out.wide())
-	})
+		if err := printBackupTable(w, b.status.Backups, b.now, *all, out.wide()); err != nil {
+			return err
+		}
+		return printOutlook(w, b)
+	}))
 	return cmd
 }
 
-// printBackups is for people: times are those of the clock that they see.
-func printBackups(w io.Writer, b *backups, all, wide bool) error {
-	s, now := b.status, b.now
-	clock := func(m cluster.Millis) string {
-		if m == 0 {
-			return ""
-		}
-		return time.UnixMilli(int64(m)).In(now.Location()).Format("2006-01-02 15:04:05")
-	}
+// printBackupTable is for people: times are in the zone of now.
+func printBackupTable(w io.Writer, backups []cluster.Backup, now time.Time, all, wide bool) error {
+	clock := func(m cluster.Millis) string { return localTime(m, now) }
 	zone := " (" + now.Format("MST") + ")"
 	t := new(table)
 	head := []string{"NAME", "TAKEN" + zone, "KEYS", "SIZE", "VERIFIED", "RESTORABLE TO"}
@@ -305,7 +309,7 @@ func printBackups(w io.Writer, b *backups, all, wide bool) error {
 	}
 	t.add(head...)
 	var damage []string
-	for _, one := range s.Backups {
+	for _, one := range backups {
 		if one.Incomplete && !all {
 			continue
 		}
@@ -332,7 +336,7 @@ func printBackups(w io.Writer, b *backups, all, wide bool) error {
 	for _, line := range damage {
 		fmt.Fprintln(w, line)
 	}
-	return printOutlook(w, b)
+	return nil
 }
 
 // printOutlook says what is under way, what comes next, and what is wrong.
@@ -346,13 +350,21 @@ func printOutlook(w io.Writer, b *backups) error {
 		fmt.Fprintln(w, r.Name+" is "+what+p.text(r.Done, r.Total, now))
 	}
 	line := target.Restorable(s, now)
-	if target.Newest(s) == nil && s.Running == nil {
+	if s.Looked == 0 && len(s.Backups) == 0 {
+		line = "the backup location has not been read yet"
+	} else if target.Newest(s) == nil && s.Running == nil {
 		line += ": make one with " + b.program + "backup now"
 	}
 	if s.Next != 0 {
 		line += "; the next is made at " + target.Moment(s.Next, now)
 	}
 	fmt.Fprintln(w, line)
+	if warning := s.EarlierBackups(); warning != "" {
+		fmt.Fprintln(w, "warning: "+warning)
+	} else if len(s.Others) > 0 {
+		fmt.Fprintf(w, "the location also has backups of %s: %sbackup ls --from '%s'\n",
+			units.Plural(len(s.Others), "other cluster"), b.program, &backupPlace{s.Settings.Place})
+	}
 	if s.Problem != nil {
 		_, err := fmt.Fprintf(w, "%s: %s\n", s.Problem.Reason, s.Problem.Message)
 		return err

@@ -78,6 +78,9 @@ Everything is kept in --dir: each node's data in <node>/data, its log in <node>/
 }
 
 func runLocal(cmd *cobra.Command, options localcluster.Options, form string) (err error) {
+	if err := nameAfterDirectory(&options); err != nil {
+		return err
+	}
 	c, err := localcluster.Open(options)
 	if err != nil {
 		return err
@@ -100,6 +103,9 @@ func runLocal(cmd *cobra.Command, options localcluster.Options, form string) (er
 	tell.clear()
 	if err == nil {
 		err = printReady(cmd.OutOrStdout(), form, options.Dir, &status)
+		if warning := c.EarlierBackups(ctx); warning != "" {
+			fmt.Fprintf(forPeople(cmd.ErrOrStderr()), "warning: %s. To restore it, use another --dir with --restore and --restore-cluster ID\n", warning)
+		}
 	} else {
 		err = nil // the end came first: what Run says is what counts
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/localcluster"
 )
 
-const placeForms = "s3://BUCKET/FOLDER, with ?endpoint=https://HOST and &region=NAME for stores other than AWS, or a folder such as file:///var/backups"
+const placeForms = "s3://BUCKET/FOLDER, with ?endpoint=https://HOST for stores other than AWS and region=NAME if it is not detected, or a folder such as file:///var/backups"
 
 // backupPlace is a flag for where backups are kept.
 type backupPlace struct{ cluster.BackupPlace }
@@ -77,6 +77,7 @@ const noBackups = "none"
 // backupFlags are those of local and coordinate about backups.
 type backupFlags struct {
 	where       string
+	name        string
 	schedule    string
 	days, least int
 	log         time.Duration
@@ -86,6 +87,7 @@ type backupFlags struct {
 
 func (f *backupFlags) register(flags *pflag.FlagSet, ownNodes bool) {
 	flags.StringVar(&f.where, "backup", "", "where the nodes keep backups: "+placeForms+`. The folder of the cluster remembers it with the other --backup flags; "none" ends it`)
+	flags.StringVar(&f.name, "backup-cluster-name", "", "name of the cluster in its backups (default: the last element of --dir)")
 	flags.StringVar(&f.schedule, "backup-schedule", "", `when backups are made, as cron has it, in UTC: "0 3 * * *" (default: only by kvctl backup now)`)
 	flags.IntVar(&f.days, "backup-keep-days", 0, "delete backups that are older; 0 keeps all")
 	flags.IntVar(&f.least, "backup-keep-at-least", 3, "whole backups that stay however old they are")
@@ -124,7 +126,8 @@ func (f *backupFlags) backups(flags *pflag.FlagSet) (*localcluster.Backups, erro
 		}
 	}
 	b := &localcluster.Backups{Backups: cluster.Backups{
-		Place: p.BackupPlace, Schedule: f.schedule, KeepDays: f.days, KeepAtLeast: f.least, LogSeconds: int(f.log / time.Second),
+		Identity: cluster.Identity{Name: f.name},
+		Place:    p.BackupPlace, Schedule: f.schedule, KeepDays: f.days, KeepAtLeast: f.least, LogSeconds: int(f.log / time.Second),
 	}}
 	if f.verify.value != "Never" {
 		b.Verify = cluster.VerifyInterval(f.verify.value)
@@ -136,4 +139,14 @@ func (f *backupFlags) backups(flags *pflag.FlagSet) (*localcluster.Backups, erro
 		}
 	}
 	return b, nil
+}
+
+// nameAfterDirectory gives a cluster with backups the name of its directory, unless it has one.
+func nameAfterDirectory(o *localcluster.Options) error {
+	if b := o.Backups; b == nil || b.Place.URL == "" || b.Identity.Name != "" {
+		return nil
+	}
+	dir, err := filepath.Abs(o.Dir)
+	o.Backups.Identity.Name = filepath.Base(dir)
+	return err
 }

@@ -16,7 +16,10 @@ import (
 // backend shows a node to the Redis server.
 type backend struct{ *node.Node }
 
-var _ resp.Backend = backend{}
+var (
+	_ resp.Backend = backend{}
+	_ resp.Loader  = backend{}
+)
 
 // Info implements resp.Backend.
 func (b backend) Info() []resp.InfoSection {
@@ -32,7 +35,7 @@ func (b backend) Info() []resp.InfoSection {
 		}
 	}
 	loading := "0"
-	if s.Restore != nil {
+	if b.Loading() {
 		loading = "1" // clients look at it before they send anything else
 	}
 	return []resp.InfoSection{

@@ -41,6 +41,7 @@ type flags struct {
 	peers               peerFlags
 	backupCredentials   string
 	restoreCredentials  string
+	awaitRestore        bool
 	requireLogin        bool
 	metricsLogin        bool
 	metricsPort         int
@@ -96,6 +97,7 @@ func (f *flags) register(s *pflag.FlagSet) {
 	f.peers.register(s)
 	s.StringVar(&f.backupCredentials, "backup-credentials", "", "folder with the keys for the bucket of the backups, one file each, as a mounted Secret has them; changes are taken up without a restart (default: what the environment, the pod's identity or the machine gives)")
 	s.StringVar(&f.restoreCredentials, "restore-credentials", "", "the same for the bucket of the backup that a new cluster is made from")
+	s.BoolVar(&f.awaitRestore, "await-restore", false, "answer LOADING until the node belongs to a cluster: for nodes that are started for a restore")
 	s.BoolVar(&f.requireLogin, "require-login", false, "serve nobody before the node knows the cluster's users: for new clusters that get a password before anything else")
 	s.BoolVar(&f.metricsLogin, "metrics-login", false, "serve /metrics only to users who may run INFO, by name and password or token")
 	s.IntVar(&f.metricsPort, "metrics-port", 9090, "port for /metrics, /healthz and /readyz")

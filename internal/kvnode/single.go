@@ -83,6 +83,9 @@ func (s single) update(ctx context.Context, n *node.Node, name string, logger *s
 // settle founds the cluster of a new node that is to have one of its own. Every other new node
 // waits for a coordinator. A node that has been in a cluster never founds another one.
 func (f *flags) settle(ctx context.Context, n *node.Node, logger *slog.Logger) error {
+	if f.awaitRestore {
+		n.AwaitRestore()
+	}
 	own := singleIn(f.dir)
 	switch t, taken := n.Placement(); {
 	case taken:

@@ -1,6 +1,7 @@
 package localcluster
 
 import (
+	"context"
 	"net/url"
 	"os"
 
@@ -16,7 +17,7 @@ type Backups struct {
 	Credentials string `json:"credentials,omitempty"`
 }
 
-// backupEnvironment tells a node where its credentials for backups are. Builds that know no
+// backupEnvironment tells a node its credentials for backups, and whether to expect a restore. Builds that know no
 // backups ignore it.
 func (w *wish) backupEnvironment() (variables []string) {
 	if b := w.Backups; b != nil && b.Credentials != "" {
@@ -24,6 +25,9 @@ func (w *wish) backupEnvironment() (variables []string) {
 	}
 	if r := w.Restore; r != nil && r.Credentials != "" {
 		variables = append(variables, "RINGKV_RESTORE_CREDENTIALS="+r.Credentials)
+	}
+	if w.Restore != nil {
+		variables = append(variables, "RINGKV_AWAIT_RESTORE=true")
 	}
 	return variables
 }
@@ -35,4 +39,19 @@ func (b *Backups) makeFolder() error {
 		return os.MkdirAll(u.Path, 0o700)
 	}
 	return nil
+}
+
+// EarlierBackups returns cluster.BackupsStatus.EarlierBackups, or "" if there are no backups or no node answers.
+func (c *Cluster) EarlierBackups(ctx context.Context) string {
+	c.mu.Lock()
+	backups, address := c.wish.Backups, c.wish.Seats[0].peerAddress(c.options.Port)
+	c.mu.Unlock()
+	if backups == nil || backups.Place.URL == "" {
+		return ""
+	}
+	s, err := c.client(address).BackupsStatus(ctx)
+	if err != nil {
+		return ""
+	}
+	return s.EarlierBackups()
 }

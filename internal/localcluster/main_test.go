@@ -85,6 +85,9 @@ func (f fakeAdmin) Status(context.Context) (*cluster.NodeStatus, error) {
 type fakeBackups struct{ cluster.BackupAdmin }
 
 func (fakeBackups) FindBackup(_ context.Context, r cluster.RestoreWish) (*cluster.FoundBackup, error) {
+	if r.IfExists {
+		return &cluster.FoundBackup{None: true}, nil
+	}
 	if r.Backup != "nightly" {
 		return nil, &cluster.BackupProblem{Reason: cluster.BackupNotFound, Message: "there is no backup " + r.Backup}
 	}

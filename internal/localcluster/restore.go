@@ -26,6 +26,8 @@ func (c *Cluster) checkRestore(w *wish) error {
 	switch {
 	case wanted == nil || w.Restore != nil && *w.Restore == *wanted:
 		return nil
+	case c.kept && wanted.IfExists: // it says how the cluster starts if there is none
+		return nil
 	case c.kept:
 		return fmt.Errorf("there is a cluster in %s already, and a backup is restored into a new one: choose another folder with --dir", c.options.Dir)
 	}
@@ -54,6 +56,14 @@ func (c *Cluster) findBackup(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil:
 			return nil
+		case err == nil && found.None:
+			c.log.Warn("there is no backup to restore, so the cluster starts empty", "location", wanted.Place.URL)
+			return nil
+		case err == nil && !selects(wanted.Cluster, &found.Backup):
+			return fmt.Errorf("nothing is restored: the node offers backup %s, which is not of cluster %s; upgrade the nodes",
+				found.Restore.Backup, wanted.Cluster)
+		case isAmbiguous(err):
+			return fmt.Errorf("nothing is restored, and no cluster was made: %w: add --restore-cluster", err)
 		case err == nil:
 			c.log.Info("restoring", "backup", found.Restore.Backup, "taken", time.UnixMilli(int64(found.Backup.Taken)).UTC(), "keys", found.Backup.Keys)
 			c.restore = &found.Restore
@@ -72,6 +82,16 @@ func (c *Cluster) findBackup(ctx context.Context) error {
 		case <-time.After(findPause):
 		}
 	}
+}
+
+// selects reports whether a backup can be of the selected cluster. Nodes of earlier releases ignore the selection.
+func selects(selector string, b *cluster.Backup) bool {
+	return selector == "" || (&cluster.BackupSource{ClusterID: b.ClusterID, Identity: b.Identity}).Matches(selector)
+}
+
+func isAmbiguous(err error) bool {
+	problem, ok := errors.AsType[*cluster.BackupProblem](err)
+	return ok && problem.Reason == cluster.BackupAmbiguous
 }
 
 // mayPass tells whether a search for a backup may succeed later: the node is about to start,

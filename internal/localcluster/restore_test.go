@@ -30,6 +30,21 @@ func TestANewClusterBeginsWithTheBackupThatWasFound(t *testing.T) {
 	require.ErrorContains(t, err, "there is a cluster in "+dir+" already")
 }
 
+func TestAClusterStartsEmptyIfItsBackupIsOptional(t *testing.T) {
+	dir, optional := t.TempDir(), restoreOf("")
+	optional.IfExists = true
+	r := run(t, Options{Dir: dir, Restore: optional})
+	r.brain.mu.Lock()
+	require.Nil(t, r.brain.spec.Restore)
+	require.NotZero(t, r.brain.spec.Partitions)
+	r.brain.mu.Unlock()
+	require.NoError(t, r.Cluster.keepWish())
+	r.stop()
+	other := *optional
+	other.Cluster = "shop"
+	run(t, Options{Dir: dir, Port: r.options.Port, Restore: &other}).stop()
+}
+
 func TestWithoutTheBackupNoClusterBegins(t *testing.T) {
 	port, err := FreePort(1)
 	require.NoError(t, err)

@@ -31,7 +31,8 @@ const restorePause = 5 * time.Second
 
 // restore is what a node knows of the backup that its cluster begins with.
 type restore struct {
-	work atomic.Pointer[restoring] // nil: there is none under way
+	work    atomic.Pointer[restoring] // nil: there is none under way
+	awaited atomic.Bool               // the first map is expected to ask for a restore
 
 	mu     sync.Mutex
 	copies []cluster.RestoredCopy // with which the replicas here began; guarded by mu
@@ -186,8 +187,14 @@ func (r *restore) began(partition uint32, create []byte) {
 // isRestoring tells whether this node or another one still has to load the cluster's backup. v may
 // be nil.
 func (n *Node) isRestoring(v *view) bool {
-	return v != nil && v.closed || v == nil && n.restore.work.Load() != nil
+	return v != nil && v.closed || v == nil && (n.restore.work.Load() != nil || n.restore.awaited.Load())
 }
+
+// AwaitRestore makes a node without a cluster answer LOADING already while the backup is looked for.
+func (n *Node) AwaitRestore() { n.restore.awaited.Store(true) }
+
+// Loading reports whether the cluster is being restored, and serves no client yet.
+func (n *Node) Loading() bool { return n.isRestoring(n.view.Load()) }
 
 // serviceProblem returns the error reply for all commands, or "". v may be nil.
 func (n *Node) serviceProblem(v *view) string {
@@ -240,6 +247,8 @@ func (n *Node) tellRestore(s *cluster.NodeStatus) {
 func (n *Node) restoreReport() string {
 	p := n.restoreProgress()
 	switch {
+	case p == nil && n.view.Load() == nil:
+		return "waiting for the backup to restore"
 	case p == nil:
 		return "the backup has just been restored"
 	case p.Problem != nil:

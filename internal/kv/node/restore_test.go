@@ -116,6 +116,7 @@ func serve(t *testing.T, m *cluster.Map, seats ...*seat) {
 		}
 		ready, _ := s.node.Ready()
 		require.False(t, ready)
+		require.True(t, s.node.Loading())
 		require.Contains(t, s.do("GET", "many-1"), "-LOADING ")
 	}
 	require.Len(t, hashes, m.Partitions)
@@ -224,4 +225,16 @@ func TestANodeThatEndsWhileItRestoresBeginsAnew(t *testing.T) {
 	publish(t, m, s)
 	serve(t, m, s)
 	k.requireServed(t, s)
+}
+
+func TestANodeThatAwaitsARestoreIsLoadingUntilItHasACluster(t *testing.T) {
+	t.Parallel()
+	s := seatOn(t, t.TempDir())
+	s.start()
+	require.False(t, s.node.Loading())
+	s.node.AwaitRestore()
+	require.True(t, s.node.Loading())
+	require.Contains(t, s.do("GET", "a"), "-LOADING a backup is being restored")
+	publish(t, testMap([]*seat{s}, 1, 1), s) // there was no backup to restore
+	require.False(t, s.node.Loading())
 }

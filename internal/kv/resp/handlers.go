@@ -201,6 +201,10 @@ func is(arg []byte, word string) bool { return command.Is(arg, word) }
 
 // PING [message]
 func ping(c *conn, args [][]byte, r *command.Reply) {
+	if c.server.loading() {
+		r.Error(command.ErrRestoring)
+		return
+	}
 	if len(args) < 3 && c.proto < 3 && c.isSubscribed() { // the reply looks like a message
 		r.Array(2)
 		r.BulkString("pong")

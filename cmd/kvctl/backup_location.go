@@ -1,0 +1,117 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringkv/ringkv/internal/kv/backup"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/units"
+)
+
+// locationFlags make "backup ls" read a location directly, without a cluster.
+type locationFlags struct {
+	from        backupPlace
+	of          string
+	credentials string
+}
+
+func (f *locationFlags) register(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.Var(&f.from, "from", "list the clusters in this location, from this machine and without a cluster: "+placeForms)
+	flags.StringVar(&f.of, "of", "", "with --from: list the backups of this cluster, given as ID, NAME or NAMESPACE/NAME")
+	flags.StringVar(&f.credentials, "credentials", "",
+		"with --from: directory with the files accessKeyID, secretAccessKey and, if needed, ca.crt (default: the environment, as for AWS tools)")
+}
+
+// orElse returns a RunE that lists the location if one is given, and calls onCluster otherwise.
+func (f *locationFlags) orElse(out *output, all *bool, onCluster func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		switch {
+		case f.from.URL != "":
+			if err := out.check(); err != nil {
+				return err
+			}
+			return f.list(cmd, out, *all)
+		case f.of != "" || f.credentials != "":
+			return usageError{errors.New("--of and --credentials need --from, which names the location")}
+		}
+		return onCluster(cmd, args)
+	}
+}
+
+// listedLocation is the output for programs.
+type listedLocation struct {
+	cluster.BackupLocation
+	Backups []cluster.Backup `json:"backups,omitempty"`
+}
+
+func (f *locationFlags) list(cmd *cobra.Command, out *output, all bool) error {
+	l, err := f.read(cmd)
+	if err != nil {
+		return backup.ProblemOf(err)
+	}
+	w, now := forPeople(cmd.OutOrStdout()), time.Now()
+	if done, err := out.data(w, l); done {
+		return err
+	}
+	if len(l.Clusters) == 0 {
+		_, err := fmt.Fprintf(w, "%s has no complete backup\n", f.from.URL)
+		return err
+	}
+	if err := printSources(w, l.Clusters, now); err != nil {
+		return err
+	}
+	if fmt.Fprintln(w); len(l.Clusters) > 1 {
+		_, err := fmt.Fprintln(w, "add --of ID to list the backups of one cluster")
+		return err
+	}
+	return printBackupTable(w, l.Backups, now, all, out.wide())
+}
+
+// read returns the selected clusters and, if that is a single one, its backups.
+func (f *locationFlags) read(cmd *cobra.Command) (l listedLocation, err error) {
+	defer showProgress(cmd.ErrOrStderr(), func() string { return "reading " + f.from.URL })()
+	place, err := backup.OpenPlace(f.from.BackupPlace, f.credentials)
+	if err != nil {
+		return l, err
+	}
+	if l.Clusters, err = backup.Sources(cmd.Context(), place, ""); err != nil {
+		return l, err
+	}
+	if f.of != "" {
+		l.Clusters = slices.DeleteFunc(l.Clusters, func(s cluster.BackupSource) bool { return !s.Matches(f.of) })
+		if len(l.Clusters) == 0 {
+			return l, fmt.Errorf("%s has no backup of cluster %s: omit --of to list its clusters", f.from.URL, f.of)
+		}
+	}
+	if len(l.Clusters) == 1 {
+		l.Backups, err = backup.List(cmd.Context(), place, l.Clusters[0].ClusterID)
+	}
+	return l, err
+}
+
+func printSources(w io.Writer, sources []cluster.BackupSource, now time.Time) error {
+	t := new(table)
+	t.add("CLUSTER ID", "NAME", "BACKUPS", "KEYS", "RESTORABLE TO ("+now.Format("MST")+")", "RESTORED FROM")
+	for _, s := range sources {
+		t.add(s.ClusterID, cmp.Or(s.Identity.String(), "unknown"), strconv.Itoa(s.Backups), units.Count(s.Newest.Keys),
+			localTime(max(s.Newest.Taken, s.Newest.RestorableTo), now), s.RestoredFrom)
+	}
+	return t.print(w, columnsOf(w))
+}
+
+// localTime formats a time in the zone of now; 0 is "".
+func localTime(m cluster.Millis, now time.Time) string {
+	if m == 0 {
+		return ""
+	}
+	return time.UnixMilli(int64(m)).In(now.Location()).Format(time.DateTime)
+}
