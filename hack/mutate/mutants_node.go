@@ -54,8 +54,8 @@ var nodeMutants = []mutant{
 	},
 	{
 		name: "count memory now and then", breaks: "after FLUSHALL at the memory limit the next write is taken",
-		file: "internal/kv/node/memory.go", in: "func (m *memory) changed(",
-		old: "m.stale.Store(true)", new: "m.stale.Store(false)",
+		file: "internal/kv/replica/apply.go", in: "func (r *Replica) applyBatch(",
+		old: "r.account()", new: "",
 		killers: []killer{{nodeTests, "TestMemoryThatWasFreed"}},
 	},
 	{

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -206,16 +207,23 @@ func (e *exam) room() {
 			continue
 		}
 		free := fmt.Sprintf("%s of %s free", units.Bytes(s.DiskFree), units.Bytes(s.DiskTotal))
+		data := fmt.Sprintf("%s of data, and can take snapshots of %s", units.Bytes(s.DiskData), units.Bytes(s.DiskDataLimit))
+		full := slices.IndexFunc(s.Problems, func(p string) bool { return strings.HasPrefix(p, cluster.DiskIsFull) })
 		switch {
-		case slices.ContainsFunc(s.Problems, func(p string) bool { return strings.HasPrefix(p, cluster.DiskIsFull) }):
-			e.problem("give it a larger volume, add nodes, or delete what else is on it", "%s refuses writes, since its disk is almost full: %s", n.Name, free)
+		case full >= 0:
+			_, advice, _ := strings.Cut(s.Problems[full], "; ")
+			e.problem(cmp.Or(advice, "give it a larger volume, add nodes, or delete what else is on it"),
+				"%s refuses writes, since its disk is almost full: %s", n.Name, free)
 		case s.DiskTotal > 0 && float64(s.DiskFree)/float64(s.DiskTotal) < lowDisk:
 			e.problem("give it a larger volume or add nodes: writes are refused before the disk is full", "the disk of %s is almost full: %s", n.Name, free)
+		case s.DiskDataLimit > 0 && float64(s.DiskData)/float64(s.DiskDataLimit) > 1-lessDisk:
+			e.problem("give it a larger volume, add nodes or delete keys: at the limit, writes to all its partitions get DISKFULL",
+				"the disk of %s holds %s", n.Name, data)
 		case s.DiskTotal > 0 && float64(s.DiskFree)/float64(s.DiskTotal) < lessDisk:
 			e.note("plan for a larger volume or more nodes", "the disk of %s fills up: %s", n.Name, free)
 		}
 		if used := float64(s.MemoryUsed) / float64(s.MemoryLimit); s.MemoryLimit > 0 && used > 1-lowMemory {
-			e.problem("give it more memory or add nodes: writes beyond the limit are refused with OOM",
+			e.problem("give it more memory, delete keys, or add nodes to every zone: at the limit, writes to all its partitions get OOM",
 				"the data of %s takes %s of the %s that it may take", n.Name, units.Bytes(s.MemoryUsed), units.Bytes(s.MemoryLimit))
 		}
 	}

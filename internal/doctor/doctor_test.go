@@ -51,6 +51,10 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 			harm: func(o *target.Observation) { o.Nodes[1].Status.DiskFree = 5 << 30 },
 			want: []string{"the disk of n2 is almost full: 5.0 GiB of 100.0 GiB free"},
 		},
+		"the next snapshot barely fits": {
+			harm: func(o *target.Observation) { s := o.Nodes[1].Status; s.DiskData, s.DiskDataLimit = 40<<30, 45<<30 },
+			want: []string{"the disk of n2 holds 40.0 GiB of data, and can take snapshots of 45.0 GiB"},
+		},
 		"a disk fills up": {
 			healthy: true,
 			harm:    func(o *target.Observation) { o.Nodes[1].Status.DiskFree = 12 << 30 },

@@ -36,6 +36,10 @@ type NodeStatus struct {
 	LogBytes    uint64 `json:"logBytes"`
 	MemoryUsed  uint64 `json:"memoryUsed"` // bytes of data held
 	MemoryLimit uint64 `json:"memoryLimit"`
+	// DiskData is the size of a snapshot of all replicas. At DiskDataLimit writes are refused, because the next snapshot
+	// would not fit. Both are 0 from nodes that do not know them.
+	DiskData      uint64 `json:"diskData,omitempty"`
+	DiskDataLimit uint64 `json:"diskDataLimit,omitempty"`
 	// Draining is true from a drain until the process ends: the node gives its
 	// leaderships away and takes none.
 	Draining bool `json:"draining,omitempty"`

@@ -46,7 +46,9 @@ func (p *Plan) runTogether() {
 		_, there[key] = c.Store.Get([]byte(key))
 	}
 	c.Begin(&Batch{Now: p.now, Proposer: p.random, Seq: 1})
+	p.measure(c.Store, -1)
 	p.runIn(c)
+	p.measure(c.Store, 1)
 	if p.Missing, p.Unlisted = c.missing, c.unlisted; p.IsIncomplete() {
 		return
 	}

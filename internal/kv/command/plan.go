@@ -32,6 +32,8 @@ type Plan struct {
 	answer *Reply  // nil: that of the commands
 	// NeedsLocks: the call concerns whole partitions, so comparing key versions (Ask, View) cannot replace locking.
 	NeedsLocks bool
+	// CheckedLater: the participants do not refuse the steps for lack of room, because the coordinator checks Growth.
+	CheckedLater bool
 	// Library, if set, gives a store the scripts that are known: they may run there.
 	Library func(*store.Store)
 	// Missing are keys that a script has reached and not named: nothing was done, and the call is to be planned
@@ -52,6 +54,7 @@ type Place struct {
 	keys      [][]byte // each once, the watched ones first
 	seen      map[string]struct{}
 	watched   []Watched
+	grown     int64 // bytes that gathered keys have gained
 }
 
 // Steps are how a command is executed without bringing together what its keys hold.
@@ -237,7 +240,7 @@ func (p *Plan) glance(at *Place, watched []Watched) (*Spec, [][]byte) {
 // step makes a command of a transaction.
 func (p *Plan) step(step Step, at *Place, id, about []byte, watched []Watched, s *share) (*Spec, [][]byte) {
 	spec := steps[step][0]
-	if p.call.Spec.Flags&DenyOOM != 0 && steps[step][1] != nil {
+	if p.call.Spec.Flags&DenyOOM != 0 && !p.CheckedLater && steps[step][1] != nil {
 		spec = steps[step][1]
 	}
 	var commands []byte

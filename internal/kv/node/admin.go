@@ -24,7 +24,7 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 		PeerAddress: n.opts.PeerAddress, RESPAddress: n.opts.RESPAddress,
 		ClusterAddress: n.opts.ClusterAddress, ClusterTLSAddress: n.opts.ClusterTLSAddress, OutsideAddress: n.opts.OutsideAddress,
 		HTTPAddress: n.opts.HTTPAddress, MetricsAddress: n.opts.MetricsAddress,
-		MemoryUsed: n.memory.used.Load(), MemoryLimit: n.memory.limit,
+		MemoryUsed: uint64(n.admission.ledger.Usage().Live), MemoryLimit: n.MemoryLimit(),
 		Draining: n.draining.Load(), BatchFormat: command.LatestFormat, UsersRevision: n.Users().Revision(),
 		RequiresLogin: n.opts.RequireLogin, Load: n.heat.loadNow(n.clock.Monotonic()),
 	}
@@ -37,8 +37,11 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 	}
 	usage := n.log.Usage()
 	s.DiskTotal, s.DiskFree, s.LogBytes = usage.Total, usage.Free, uint64(usage.Log)
-	if n.log.Full() {
-		s.Problems = append(s.Problems, fmt.Sprintf("%s (%d of %d MiB free): writes are refused", cluster.DiskIsFull, usage.Free>>20, usage.Total>>20))
+	storage := n.admission.ledger.Storage(n.clock.Monotonic())
+	s.DiskData, s.DiskDataLimit = uint64(storage.Used), uint64(max(storage.Limit, 0))
+	if advice := n.diskProblem(); advice != "" {
+		s.Problems = append(s.Problems, fmt.Sprintf("%s (%d of %d MiB free): writes are refused; %s",
+			cluster.DiskIsFull, usage.Free>>20, usage.Total>>20, advice))
 	}
 	var outdated []cluster.ReplicaStatus
 	for _, r := range n.allReplicas() {
@@ -179,7 +182,7 @@ func (n *Node) RemoveReplica(_ context.Context, req cluster.RemoveReplica) error
 	n.tombstones[req.Partition] = req.ID + 1
 	n.replicasMu.Unlock()
 	n.settleParent(req.Partition)
-	n.memory.changed()
+	n.admission.ledger.Remove(req.Partition)
 	n.logger.Info("replica removed", "partition", req.Partition, "replica", req.ID)
 	return nil
 }
@@ -228,7 +231,7 @@ func (n *Node) Layout() ring.Layout {
 }
 
 // MemoryLimit returns the most bytes that data may take; 0 means no limit.
-func (n *Node) MemoryLimit() uint64 { return n.memory.limit }
+func (n *Node) MemoryLimit() uint64 { return uint64(n.admission.ledger.Usage().Limit) }
 
 // MemoryPeak returns the most bytes that the data has taken since the node was started.
-func (n *Node) MemoryPeak() uint64 { return n.memory.peak.Load() }
+func (n *Node) MemoryPeak() uint64 { return uint64(n.admission.ledger.Usage().Peak) }

@@ -21,7 +21,8 @@ func (n *Node) Cluster() (m *cluster.Map, keeper cluster.NodeID) {
 
 // HasRoom implements backup.Host.
 func (n *Node) HasRoom(bytes uint64) bool {
-	return n.memory.limit == 0 || n.memory.used.Load()+bytes <= n.memory.limit
+	u := n.admission.ledger.Usage()
+	return u.Limit == 0 || uint64(u.Live+u.Garbage)+bytes <= uint64(u.Limit)
 }
 
 // Pace implements backup.Host.

@@ -75,7 +75,7 @@ func TestWritesThatNeedMemoryAreRefusedWhenItIsUsedUp(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 1, 1, 1)
 	n := seats[0].node
-	n.memory.limit = 4 << 20
+	n.admission.ledger.SetMemoryLimit(4 << 20)
 	value := strings.Repeat("x", 16<<10)
 	written := 0
 	require.Eventually(t, func() bool {
@@ -90,10 +90,10 @@ func TestWritesThatNeedMemoryAreRefusedWhenItIsUsedUp(t *testing.T) {
 	require.Greater(t, written, 50)
 	require.Equal(t, bulk(value), seats[0].do("GET", "key-0"), "reads go on")
 	require.Equal(t, ":1\r\n", seats[0].do("DEL", "key-0"), "deletes go on")
-	n.memory.limit = 1 // what the delete has freed is not enough
+	n.admission.ledger.SetMemoryLimit(1) // what the delete has freed is not enough
 	require.Equal(t, "-"+command.ErrOOM+"\r\n", seats[0].exec(nil, "DEL key-1", "SET key-1 v"))
 	require.Equal(t, "*2\r\n:1\r\n:0\r\n", seats[0].exec(nil, "DEL key-1", "EXISTS key-1"), "a transaction that only deletes goes on")
-	n.memory.limit = 4 << 20
+	n.admission.ledger.SetMemoryLimit(4 << 20)
 	require.Equal(t, "+OK\r\n", seats[0].do("FLUSHALL"))
 	require.Eventually(t, func() bool { return seats[0].do("SET", "k", "v") == "+OK\r\n" }, patience, 20*time.Millisecond, "it heals by itself")
 }
@@ -104,7 +104,7 @@ func TestWritesThatMakeLongValuesAreRefusedBeforeTheyDo(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 1, 1, 1)
 	n := seats[0].node
-	n.memory.limit = 8 << 20
+	n.admission.ledger.SetMemoryLimit(8 << 20)
 	setBit := catalog.Commands.Lookup([]byte("SETBIT"))
 	var calls []*command.Call
 	for i := range 100 {
@@ -122,7 +122,7 @@ func TestWritesThatMakeLongValuesAreRefusedBeforeTheyDo(t *testing.T) {
 	require.Positive(t, made)
 	require.LessOrEqual(t, made, 8)
 	again := command.NewCall(setBit, calls[0].Args, 2)
-	require.Less(t, n.growth(0, again), uint64(1<<10), "what is long enough does not grow")
+	require.Less(t, demandOf(0, n.replica(0).Store(), again).Growth, int64(1<<10), "what is long enough does not grow")
 	require.Equal(t, "+OK\r\n", seats[0].do("FLUSHALL"))
 	require.Eventually(t, func() bool { return seats[0].do("SETBIT", "k", "8388607", "1") == ":0\r\n" }, patience, 20*time.Millisecond, "it heals by itself")
 }

@@ -154,7 +154,7 @@ func (n *Node) Led(context.Context) ([]uint32, error) {
 // stops.
 func (n *Node) BeginCut(name string, done func([]backup.Frozen, error)) {
 	now := n.clock.Monotonic()
-	c, err := n.cuts.begin(name, now, n.memory.used.Load())
+	c, err := n.cuts.begin(name, now, n.admission.ledger.Footprint())
 	if err != nil {
 		done(nil, err)
 		return

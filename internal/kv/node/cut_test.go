@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/backup"
+	"github.com/ringkv/ringkv/internal/kv/capacity"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
@@ -25,15 +26,13 @@ func TestFrozenStatesAreGivenUpBeforeWritesAreRefused(t *testing.T) {
 		{"it is full now", []uint64{900, 1000, 1000}, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			n := &Node{clock: clock{}, logger: slog.New(slog.DiscardHandler), memory: memory{limit: 1000}, cuts: cuts{open: map[string]*cut{}}}
+			n := &Node{clock: clock{}, logger: slog.New(slog.DiscardHandler), cuts: cuts{open: map[string]*cut{}}}
 			now := n.clock.Monotonic()
-			n.memory.used.Store(c.used[0])
-			n.lookAfterCuts(now)
+			n.lookAfterCuts(now, capacity.Usage{Live: int64(c.used[0]), Limit: 1000}, false)
 			_, err := n.cuts.begin("cut", now, c.used[0])
 			require.NoError(t, err)
 			for _, used := range c.used[1:] {
-				n.memory.used.Store(used)
-				n.lookAfterCuts(now)
+				n.lookAfterCuts(now, capacity.Usage{Live: 400, Garbage: int64(used) - 400, Limit: 1000}, false)
 			}
 			u, err := n.LookAtCut(context.Background(), "cut")
 			require.NoError(t, err)
@@ -59,7 +58,7 @@ func TestFrozenStatesThatNobodyAsksForAreGivenUp(t *testing.T) {
 	later := now + backup.CutPatience.Nanoseconds() + 1
 	_, err = n.cuts.find("b", later)
 	require.NoError(t, err)
-	n.lookAfterCuts(later)
+	n.lookAfterCuts(later, capacity.Usage{}, false)
 	require.Len(t, n.cuts.open, 1)
 	_, err = n.LookAtCut(context.Background(), "a")
 	require.ErrorIs(t, err, cluster.ErrNotFound)

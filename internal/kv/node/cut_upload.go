@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/bucket"
+	"github.com/ringkv/ringkv/internal/kv/capacity"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
@@ -203,10 +204,10 @@ func (c *counted) takeBack() {
 }
 
 // lookAfterCuts gives up states that nobody asks for any more, and all of them when writes would
-// soon be refused for the memory that they keep.
-func (n *Node) lookAfterCuts(now int64) {
+// soon lack the memory that they keep, or are starved of it.
+func (n *Node) lookAfterCuts(now int64, memory capacity.Usage, starved bool) {
 	cs := &n.cuts
-	used, last := n.memory.used.Load(), cs.last
+	used, limit, last := uint64(memory.Live+memory.Garbage), uint64(memory.Limit), cs.last
 	cs.last = used
 	cs.mu.Lock()
 	all := make([]*cut, 0, len(cs.open))
@@ -229,11 +230,11 @@ func (n *Node) lookAfterCuts(now int64) {
 		case forgotten:
 			n.logger.Warn("nobody asks for the frozen states of a backup any more: they are given up")
 			n.cuts.close(c.name)
-		case n.memory.limit > 0 && soon >= n.memory.limit && used > c.used:
-			n.logger.Warn("the frozen states of a backup are given up: writes need the memory", "used", used, "limit", n.memory.limit)
+		case starved, limit > 0 && soon >= limit && used > c.used:
+			n.logger.Warn("the frozen states of a backup are given up: writes need the memory", "used", used, "limit", limit)
 			c.fail(&cluster.BackupProblem{Reason: cluster.BackupNotEnoughRoom, Message: fmt.Sprintf(
 				"node %s gave the backup up because writes needed its memory (%d of %d bytes are in use): make a backup when fewer keys change, or give the nodes more memory",
-				n.opts.Name, used, n.memory.limit)})
+				n.opts.Name, used, limit)})
 		}
 	}
 }

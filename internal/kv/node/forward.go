@@ -124,9 +124,6 @@ func (n *Node) Forward(from cluster.NodeID, req *transport.ForwardRequest) {
 
 // answerRemote tells the node that asked what became of its call.
 func (n *Node) answerRemote(o remoteOrigin, c *replica.Request, outcome replica.Outcome) {
-	if c != nil {
-		n.memory.release(c.Call)
-	}
 	reply := &transport.ForwardReply{ID: o.id}
 	switch outcome {
 	case replica.Done:
@@ -154,7 +151,8 @@ func (n *Node) ForwardReply(from cluster.NodeID, reply *transport.ForwardReply) 
 		f, ok = n.away.take(reply.ID)
 	}
 	if !ok {
-		if !n.stalls.receive(reply) && !n.heardOfMessages(from, reply) && !n.heardOfUsers(from, reply) && !n.heardOfWait(reply) {
+		if !n.stalls.receive(reply) && !n.admission.receive(string(from), reply) &&
+			!n.heardOfMessages(from, reply) && !n.heardOfUsers(from, reply) && !n.heardOfWait(reply) {
 			n.forwards.heed(reply) // or it has been given up on
 		}
 		return

@@ -76,10 +76,7 @@ func (s *shard) Finish(c *replica.Request, o replica.Outcome) { s.node.answered(
 func (s *shard) Publish(messages []command.Message) { s.node.PublishAll(messages) }
 
 // Changed implements replica.Host.
-func (s *shard) Changed(r *replica.Replica) {
-	s.node.memory.changed()
-	s.node.changed(r)
-}
+func (s *shard) Changed(r *replica.Replica) { s.node.changed(r) }
 
 // LeadershipChanged implements replica.Host.
 func (s *shard) LeadershipChanged(r *replica.Replica) { s.node.leadershipChanged(r) }

@@ -45,10 +45,12 @@ func (n *Node) lookAfterHouse() {
 	n.lookAfterAway(now)
 	n.lookAfterMessages(now)
 	n.lookAfterTogether(now)
-	n.memory.count()
-	n.lookAfterCuts(now)
+	tight := n.freeDisk(now)
+	n.admission.tick(now)
+	n.budget.Review()
+	n.lookAfterCuts(now, n.admission.ledger.Usage(), n.admission.ledger.IsStarved())
 	n.lookAfterArchive(now)
-	n.storeNewborn(now, n.freeLog() || n.log.Full())
+	n.storeNewborn(now, n.freeLog() || tight)
 	n.forgetFormer()
 	n.resumeOverdue()
 	n.endDoubt()
@@ -85,13 +87,24 @@ func (n *Node) freeLog() (isLong bool) {
 		return false
 	}
 	p, retained, ok := n.log.Holding()
-	if !ok || retained < max(4*v.m.Settings.CompactionBytes, int64(n.memory.used.Load())) {
+	if !ok || retained < max(4*v.m.Settings.CompactionBytes, n.admission.ledger.Usage().Live) {
 		return false
 	}
 	if r := n.replica(p); r != nil {
 		n.shardOf(p).post(event{r: r, fn: r.Compact})
 	}
 	return true
+}
+
+// freeDisk asks for the snapshots that make room on a volume that is filling up, and tells whether it is.
+func (n *Node) freeDisk(now int64) (tight bool) {
+	tight, partitions := n.volume.check(now)
+	for _, p := range partitions {
+		if r := n.replica(p); r != nil {
+			n.shardOf(p).post(event{r: r, fn: r.Compact})
+		}
+	}
+	return tight
 }
 
 // endDoubt lets the log forget that its end was cut, when no replica minds any more.

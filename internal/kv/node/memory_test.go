@@ -19,7 +19,7 @@ func TestMemoryThatWasFreedCanBeUsedAtOnce(t *testing.T) {
 	m.Settings.CompactionBytes = 1 << 40 // a snapshot keeps what was deleted while it is written
 	publish(t, m, s)
 	waitReady(t, s)
-	s.node.memory.limit = 32 << 20
+	s.node.admission.ledger.SetMemoryLimit(32 << 20)
 	value := strings.Repeat("v", 4<<20)
 	keys := []string{"DEL"}
 	fill := func() {
@@ -60,26 +60,7 @@ func TestLibrariesCanBeDeletedFromAFullNode(t *testing.T) {
 	require.Equal(t, "+OK\r\n", s.do("SET", "k", "v"))
 	load := []string{"ringkv.library", "function", "load", "#!lua name=l\nredis.register_function('f', function() return 1 end)"}
 	require.Contains(t, s.do(load...), "$1\r\nl\r\n")
-	s.node.memory.limit = 1
+	s.node.admission.ledger.SetMemoryLimit(1)
 	require.Equal(t, "-"+command.ErrOOM+"\r\n", s.do(load...))
 	require.Contains(t, s.do("ringkv.lesslibrary", "function", "flush"), "\r\n+OK\r\n")
-}
-
-func TestClaimsOfWritesUnderWayAddUp(t *testing.T) {
-	used := uint64(10)
-	m := memory{limit: 100, look: func() uint64 { return used }, claims: map[*command.Call]uint64{}}
-	a, b := new(command.Call), new(command.Call)
-	require.True(t, m.claim(a, 60))
-	require.True(t, m.claim(a, 50), "it is tried again")
-	require.False(t, m.claim(b, 60))
-	m.release(a)
-	require.False(t, m.claim(b, 60), "nobody knows yet what it took")
-	m.changed()
-	require.True(t, m.claim(b, 60), "it took nothing")
-	m.release(b)
-	used = 70
-	m.count()
-	require.False(t, m.claim(a, 31))
-	require.True(t, m.claim(a, 30))
-	require.False(t, m.full())
 }

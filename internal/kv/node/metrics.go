@@ -24,6 +24,9 @@ var (
 	descLedKeys    = desc("leader_keys", "Keys in the partitions that this node leads.")
 	descData       = desc("data_bytes", "Bytes of keys and values in the replicas on this node.")
 	descMemory     = desc("memory_used_bytes", "Memory that the data takes.")
+	descGarbage    = desc("memory_garbage_bytes", "Memory of overwritten and deleted data that is not freed yet; it does not count against the limit.")
+	descDiskData   = desc("disk_data_bytes", "Size of a snapshot of all replicas.")
+	descDiskLimit  = desc("disk_data_limit_bytes", "Size of the data at which writes are refused, so that the next snapshot fits.")
 	descMemLimit   = desc("memory_limit_bytes", "Most memory that the data may take; 0 means no limit.")
 	descLog        = desc("log_bytes", "Size of the write-ahead log on the volume.")
 	descDiskFree   = desc("disk_free_bytes", "Free bytes of the volume.")
@@ -97,13 +100,18 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	gauge(descThin, float64(thin))
 	gauge(descLag, float64(lag))
 	gauge(descBuild, 1, c.n.opts.Version)
-	gauge(descMemory, float64(c.n.memory.used.Load()))
-	gauge(descMemLimit, float64(c.n.memory.limit))
+	memory := c.n.admission.ledger.Usage()
+	gauge(descMemory, float64(memory.Live))
+	gauge(descGarbage, float64(memory.Garbage))
+	gauge(descMemLimit, float64(memory.Limit))
 	collectBudget(c.n.budget, ch)
 	usage := c.n.log.Usage()
 	gauge(descLog, float64(usage.Log))
 	gauge(descDiskFree, float64(usage.Free))
 	gauge(descDiskTotal, float64(usage.Total))
+	storage := c.n.admission.ledger.Storage(c.n.clock.Monotonic())
+	gauge(descDiskData, float64(storage.Used))
+	gauge(descDiskLimit, float64(max(storage.Limit, 0)))
 	counter := func(d *prometheus.Desc, v float64) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, v)
 	}
@@ -129,7 +137,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	counter(descSnapSent, float64(net.SnapshotsSent))
 	counter(descSnapBytes, float64(net.SnapshotBytesSent))
 	full := 0.0
-	if c.n.log.Full() {
+	if c.n.diskProblem() != "" {
 		full = 1
 	}
 	gauge(descDiskFull, full)

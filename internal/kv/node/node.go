@@ -20,9 +20,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// ballastBytes is given back to a full volume so that the log can be compacted.
-const ballastBytes = 32 << 20
-
 // Folders below a node's directory.
 const (
 	logDir      = "log"
@@ -102,7 +99,8 @@ type Node struct {
 	viewMu    sync.Mutex // held while view is replaced
 	view      atomic.Pointer[view]
 	topology  atomic.Pointer[builtTopology]
-	memory    memory
+	admission *admission
+	volume    volume
 	budget    *budget.Budget
 	stalls    stalls
 	forwards  forwards

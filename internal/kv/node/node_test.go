@@ -33,6 +33,7 @@ type seat struct {
 	port int
 	free net.Listener // for the first start: who gives a port back may not get it again
 	log  wal.Options
+	fs   vfs.FS // nil: the operating system's
 	node *Node
 	http *http.Server
 
@@ -66,7 +67,7 @@ func (s *seat) start() {
 		s.log.SegmentBytes, s.log.RetainBytes = 1<<20, 64<<20 // a large file takes half a second to prepare
 	}
 	n, err := Open(Options{
-		FS: vfs.OS{}, Dir: s.dir, Name: s.name, PeerAddress: s.address(), RESPAddress: s.name + ":6379", ClusterAddress: s.clusterAddress(), Log: s.log, RequireLogin: s.requireLogin, OpenRestore: s.openRestore, OpenBackups: s.openBackups,
+		FS: cmp.Or[vfs.FS](s.fs, vfs.OS{}), Dir: s.dir, Name: s.name, PeerAddress: s.address(), RESPAddress: s.name + ":6379", ClusterAddress: s.clusterAddress(), Log: s.log, RequireLogin: s.requireLogin, OpenRestore: s.openRestore, OpenBackups: s.openBackups,
 		CallTimeout: cmp.Or(s.callTimeout, patience), // an election may take its time on a busy machine
 		Logger:      slog.New(slog.NewTextHandler(s.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
 	})

@@ -15,7 +15,6 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/budget"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
@@ -53,7 +52,6 @@ func Open(o Options) (*Node, error) {
 	n := &Node{
 		opts: o, fs: o.FS, dir: o.Dir, logger: o.Logger, clock: clock{base: time.Now()}, random: random,
 		timing: o.Timing, callTimeout: o.CallTimeout,
-		memory:     memory{limit: o.MemoryLimit, claims: map[*command.Call]uint64{}},
 		forwards:   forwards{next: random.Uint64(), open: map[uint64]forwarded{}},
 		away:       forwards{open: map[uint64]forwarded{}},
 		refusals:   refusals{from: map[refusal]bool{}},
@@ -72,11 +70,11 @@ func Open(o Options) (*Node, error) {
 	n.users.spread.told = map[cluster.NodeID]*told{}
 	n.messages.questions.open = map[uint64]chan<- []byte{}
 	n.messages.arrived.wake = make(chan struct{}, 1)
-	n.memory.look = n.dataBytes
-	n.budget = budget.New(o.MemoryLimit, n.memory.used.Load)
 	if o.Driver != nil {
 		n.clock = o.Driver
 	}
+	n.admission = newAdmission(n)
+	n.budget = budget.New(o.MemoryLimit, n.admission.ledger.Footprint)
 	n.started = time.UnixMilli(n.clock.WallMillis())
 	if err := n.open(); err != nil {
 		if n.log != nil {
@@ -116,7 +114,7 @@ func (n *Node) open() error {
 	if err != nil {
 		return fmt.Errorf("open the log: %w", err)
 	}
-	n.log = log
+	n.log, n.volume = log, volume{log: log, ledger: n.admission.ledger}
 	var member membership
 	if found.Meta != nil {
 		if err := json.Unmarshal(found.Meta, &member); err != nil {
@@ -154,8 +152,11 @@ func (n *Node) logOptions(m *cluster.Map) wal.Options {
 	o.FS, o.Dir, o.SnapshotDir = n.fs, path.Join(n.dir, logDir), path.Join(n.dir, snapshotDir)
 	o.NodeID, o.Sync, o.Logger, o.Fatal = string(n.id), syncOf(m), n.logger, n.opts.Fatal
 	o.KeepForArchive = archives(m) && n.opts.OpenBackups != nil
+	if o.SegmentBytes == 0 {
+		o.SegmentBytes = segmentBytes(n.fs, n.dir)
+	}
 	if o.ReserveBytes == 0 {
-		o.ReserveBytes = ballastBytes
+		o.ReserveBytes = o.SegmentBytes + minSegmentBytes // one more segment, for deletes
 	}
 	return o
 }
@@ -240,7 +241,7 @@ func (n *Node) replicaOptions(p uint32, id uint64) replica.Options {
 	return replica.Options{
 		Partition: p, Partitions: partitions, Slots: slots, Databases: databases, ID: id, Node: n.id, Host: n.shardOf(p), Clock: n.clock, Log: n.log.Group(p), FS: n.fs,
 		SnapshotDir: path.Join(n.dir, snapshotDir), Seed: n.seed(p), Logger: n.logger, Timing: n.timing, Settings: settings,
-		HistoryBytes: n.opts.HistoryBytes,
+		HistoryBytes: n.opts.HistoryBytes, Gate: n.admission,
 	}
 }
 

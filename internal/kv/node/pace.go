@@ -41,13 +41,16 @@ func (n *Node) restFor(times int) (rest func()) {
 	if n.opts.Driver != nil {
 		return func() {}
 	}
-	p := &pace{times: times, now: n.clock.Monotonic, sleep: time.Sleep, hurry: func() bool { return n.log.Full() || n.isStopping() }}
+	hurry := func() bool { return n.admission.ledger.SnapshotsShouldHurry() || n.isStopping() }
+	p := &pace{times: times, now: n.clock.Monotonic, sleep: time.Sleep, hurry: hurry}
 	p.since = p.now()
 	return p.rest
 }
 
 // BeginCompaction implements replica.Host.
-func (s *shard) BeginCompaction() bool { return s.node.compacting.CompareAndSwap(false, true) }
+func (s *shard) BeginCompaction() bool {
+	return s.node.admission.ledger.MaySnapshot() && s.node.compacting.CompareAndSwap(false, true)
+}
 
 // EndCompaction implements replica.Host.
 func (s *shard) EndCompaction() { s.node.compacting.Store(false) }

@@ -70,7 +70,7 @@ func (r *restoring) hasRoomFor(from *backup.Restoring, partitions []uint32) erro
 		return &cluster.BackupProblem{Reason: cluster.BackupNotEnoughRoom, Message: fmt.Sprintf(format, args...)}
 	}
 	const unit = 1 << 20
-	if limit := n.memory.limit; limit > 0 && memory > limit {
+	if limit := n.MemoryLimit(); limit > 0 && memory > limit {
 		return problem("its part needs %d MiB of memory, and data may take %d: give the nodes more memory, or make the cluster anew with more of them", memory/unit, limit/unit)
 	}
 	if usage := n.log.Usage(); usage.Total > 0 && disk > usage.Free {

@@ -22,9 +22,7 @@ const stoppingReply = command.ClusterDown + " this node is stopping: the command
 
 // answered takes a call back from a replica here.
 func (n *Node) answered(c *replica.Request, o replica.Outcome) {
-	if c.IsWrite() {
-		n.memory.changed() // before the client knows, and counts on it
-	} else if o == replica.Done && n.hold(c) {
+	if !c.IsWrite() && o == replica.Done && n.hold(c) {
 		return
 	}
 	n.settle(c, o)
@@ -86,7 +84,6 @@ func (n *Node) failUnknown(c *replica.Request) {
 
 // reply completes a call of this node's own with the reply that it has.
 func (n *Node) reply(c *replica.Request) {
-	n.memory.release(c.Call)
 	if c.Wait != nil {
 		c.Call.Client.Block(nil)
 	}

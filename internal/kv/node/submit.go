@@ -225,15 +225,8 @@ func (n *Node) readAside(r *replica.Replica, c *replica.Request) {
 }
 
 // refuses tells whether a call must not go to the replica here, and makes the reply
-// that says why.
+// that says why. Whether there is room is decided later, when the call is proposed; see admission.
 func (n *Node) refuses(partition uint32, c *command.Call) bool {
-	grows := c.Spec.Flags&command.DenyOOM != 0
-	if grows && c.Spec.WhenFull != nil {
-		grows = false
-		if refusal := n.noRoom(); refusal != "" {
-			c.Args = c.Spec.WhenFull(c.Args, refusal)
-		}
-	}
 	switch {
 	case c.Spec.Program != nil && catalog.Commands.Executable(c.Args) == nil:
 		// It must not get into the log: no replica could apply it.
@@ -241,39 +234,11 @@ func (n *Node) refuses(partition uint32, c *command.Call) bool {
 	case operations.ReadsUsers(c.Spec) && n.usersLag(c):
 	case c.Spec.IsWrite() && command.CommandSize(c.Args) > maxCommandBytes:
 		c.Out.Error(fmt.Sprintf("ERR the command is longer than %d bytes", maxCommandBytes))
-	case grows && n.log.Full():
-		c.Out.Error(errDiskFull)
-	case grows && (n.memory.full() || c.Spec.MayGrow() && !n.memory.claim(c, n.growth(partition, c))):
-		c.Out.Error(command.ErrOOM)
+	case n.log.Full() && n.admission.refuseEarly(partition, c):
 	default:
 		return false
 	}
 	return true
-}
-
-const errDiskFull = "DISKFULL the volume of this node is almost full: writes are refused until there is room again; reads and deletes go on"
-
-// noRoom returns the error reply for writes that add something, or "" if there is room.
-func (n *Node) noRoom() string {
-	switch {
-	case n.log.Full():
-		return errDiskFull
-	case n.memory.full():
-		return command.ErrOOM
-	}
-	return ""
-}
-
-// growth returns how many bytes more than it carries a call may add to a replica.
-func (n *Node) growth(partition uint32, c *command.Call) uint64 {
-	r := n.replica(partition)
-	if r == nil {
-		return 0
-	}
-	st := r.Store()
-	st.RLock()
-	defer st.RUnlock()
-	return uint64(c.Growth(st))
 }
 
 // propose gives writes that are under way to their replicas, in order. One that its

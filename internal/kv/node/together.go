@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/capacity"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/store"
@@ -44,6 +45,9 @@ type together struct {
 	id     []byte
 	plan   *command.Plan
 	lost   bool // a reply that the client should have
+
+	delay   capacity.Delay    // see withRoom
+	demands []capacity.Demand // reserved in the ledger
 }
 
 // startTogether starts such a call.
@@ -78,6 +82,7 @@ func (n *Node) reaching(c *command.Call, deadline int64) *command.Call {
 }
 
 func (t *together) begin() {
+	t.releaseRoom()
 	n := t.node
 	t.allowance().Restart()
 	t.allowance().WillCopy()
@@ -92,6 +97,7 @@ func (t *together) begin() {
 	}
 	plan.Library, plan.Listed = n.lendScripts, t.listed
 	t.plan, t.id = plan, binary.LittleEndian.AppendUint64(nil, number)
+	t.allowShrinking()
 	if !t.call.Spec.IsWrite() && !plan.NeedsLocks && t.views < maxViews {
 		t.views++
 		t.view()
@@ -256,9 +262,9 @@ func (t *together) act() {
 		t.succeed()
 		t.release(t.plan.Places)
 	case len(doers) == 1 && !t.plan.IsDirect():
-		t.actIn(doers[0])
+		t.withRoom(doers, func() { t.actIn(doers[0]) })
 	default:
-		t.decide()
+		t.withRoom(doers, t.decide)
 	}
 }
 
@@ -395,6 +401,7 @@ func (t *together) succeed() {
 func (t *together) answer(reply []byte) {
 	if !t.answered {
 		t.answered = true
+		t.releaseRoom()
 		t.call.Out.Take(reply)
 		t.call.Finish()
 		t.done()

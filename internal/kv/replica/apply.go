@@ -140,6 +140,7 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 		return err
 	}
 	r.compact.operations += int64(n)
+	r.account()
 	if len(ctx.Messages) > 0 {
 		if r.leading && e.GetTerm() == r.raftTerm { // of all replicas only one does, once
 			r.host.Publish(ctx.Messages)

@@ -34,11 +34,11 @@ func (r *Replica) Tick() {
 	r.expireCalls(now)
 	if r.leading {
 		r.renewLease(now) // a single voter has nobody to answer
-		r.proposeExpiry()
 		if r.ticks-r.reads.askedAt >= askReadsAgain {
 			r.askQuorum()
 		}
 	}
+	r.collectGarbage()
 	r.maybeCompact()
 	r.writeOwed()
 	r.sendCommits()
@@ -181,6 +181,7 @@ func (r *Replica) Flush() {
 		return
 	}
 	r.answered = r.answered[:0]
+	r.applyPostponed()
 	_ = r.proposeChange() // the coordinator asks again for one that was dropped
 	r.proposeQueued()
 	r.askReads()
@@ -213,13 +214,7 @@ func (r *Replica) handle(rd raft.Ready) {
 		case raft.LocalAppendThread:
 			r.persist(m)
 		case raft.LocalApplyThread:
-			if !r.apply(m.GetEntries()) {
-				r.unapplied = append(r.unapplied, m.GetResponses()...)
-				continue
-			}
-			for _, resp := range m.GetResponses() {
-				r.step(resp)
-			}
+			r.applyOrPostpone(m)
 		default:
 			r.send(m)
 		}
@@ -264,6 +259,7 @@ func (r *Replica) noteLeadership(rd raft.Ready) {
 func (r *Replica) announce() {
 	r.leader.Store(r.raftLeader)
 	r.publish()
+	r.account()
 	r.host.LeadershipChanged(r)
 }
 

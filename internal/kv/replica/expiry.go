@@ -1,73 +1,145 @@
 package replica
 
 import (
+	"bytes"
+
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 const (
-	// soonExpiryTicks is how long after a look for what has expired a leader takes the next one, as Redis
-	// does. While it finds something each time, it looks less and less often, down to every expiryTicks:
-	// each of these looks costs an entry in the log.
+	// soonExpiryTicks is the interval between two sweeps for expired keys, as in Redis. While each sweep finds
+	// at most fewExpired, the interval grows up to expiryTicks, because each costs an entry in the log.
 	soonExpiryTicks = 2
 	expiryTicks     = 20
-	// expiryBatch is about how many keys and fields of hashes it then deletes at most.
-	expiryBatch = 1000
+	fewExpired      = 32
+	// expiryBatch is about how many keys and hash fields a sweep deletes, and how many fields expireCommand deletes
+	// each time that it names a hash. The batch grows up to maxExpiryBatch while writes outpace it.
+	expiryBatch    = 1000
+	maxExpiryBatch = 256 * expiryBatch
+	// maxExpiryBytes bounds the key names in one entry.
+	maxExpiryBytes = 4 << 20
+	// sweepStepKeys is the batch size that pays for one call of Store.Expired, which visits up to about 10,000 keys.
+	// So the batch fills, and sweeps run back to back, while more than 2.5 % of the keys have expired.
+	sweepStepKeys = 250
 	// expireCommand deletes those of its keys that have expired, and expired fields of the others.
 	expireCommand = "ringkv.expire"
 	// fieldsFormat is that of batches since which builds know that fields expire.
 	fieldsFormat = 3
 )
 
-// proposeExpiry deletes what has expired through the log, so that all replicas drop it at the
-// same point. Reads hide it already.
-func (r *Replica) proposeExpiry() {
-	if r.ticks < r.expireAt || r.appliedTerm != r.raftTerm || len(r.proposals.pending) > 0 || r.isSettling() || r.isHeld() {
-		return
-	}
-	now := r.stamp()
-	e := expired{now: now, args: [][]byte{[]byte(expireCommand)}, format: 1}
-	e.find(r.store.Load())
-	pause := r.expiryPause
-	r.lookAgain(soonExpiryTicks)
-	if len(e.args) == 1 {
-		return
-	}
-	r.proposals.sequence++
-	payload := command.AppendBatchHeader(nil, r.id, r.proposals.sequence, now)
-	command.SetFormat(payload, e.format)
-	// Nobody waits for it, and if it is dropped the next look finds them again.
-	err := r.replicate(command.AppendCommand(payload, e.args))
-	if err == nil && e.count < expiryBatch {
-		r.lookAgain(min(2*pause, expiryTicks))
-	}
+// sweeper schedules a leader's sweeps for expired keys.
+type sweeper struct {
+	next, pause uint64 // ticks: the next sweep, and the interval before it
+	// term and sequence name the last batch. Until it is applied, a sweep would find the same keys.
+	term, sequence uint64
+	// limit is the batch size while there is a backlog, else 0. bytes is the size of the store at the last sweep.
+	limit int
+	bytes int64
+	// wasFull is set if the last batch reached its limit.
+	wasFull bool
+	// hadTurn is set if the last entry was a sweep. Queued writes go next.
+	hadTurn bool
 }
 
-// lookAgain for what has expired after some ticks.
-func (r *Replica) lookAgain(ticks uint64) { r.expiryPause, r.expireAt = ticks, r.ticks+ticks }
-
-// expired is what a leader has found.
-type expired struct {
-	now    int64
-	args   [][]byte // of expireCommand
-	format int      // of the batch for it
-	count  int      // of keys and fields
-}
-
-func (e *expired) find(st *store.Store) {
+// proposeExpiry deletes what has expired through the log, so that all replicas drop it at the same point. Reads hide
+// it already. It is called when a batch of writes could be proposed, and tells whether it proposed an entry.
+func (r *Replica) proposeExpiry() bool {
+	s, p := &r.sweeper, &r.proposals
+	if r.ticks < s.next || s.term == r.raftTerm && p.applied < s.sequence {
+		return false
+	}
+	if s.hadTurn && r.queue.hasWrites() {
+		s.hadTurn = false
+		return false
+	}
+	e := expired{now: r.stamp(), args: [][]byte{[]byte(expireCommand)}, format: 1}
+	st := r.store.Load()
 	st.Lock()
-	defer st.Unlock()
-	st.Expired(e.now, expiryBatch, func(key []byte) {
-		if e.count >= expiryBatch || command.IsLocked(st, key, nil) {
-			return // the next look finds it again
+	e.limit = s.batchSize(st.Bytes())
+	e.find(st)
+	st.Unlock()
+	s.schedule(r.ticks, &e, r.room.pressure.NearlyFull)
+	if e.count == 0 {
+		return false
+	}
+	payload := command.AppendBatchHeader(nil, r.id, p.sequence+1, e.now)
+	command.SetFormat(payload, e.format)
+	if err := r.replicate(command.AppendCommand(payload, e.args)); err != nil {
+		s.next = r.ticks + 1 // which finds them again
+		return false
+	}
+	p.sequence++
+	s.term, s.sequence, s.hadTurn = r.raftTerm, p.sequence, true
+	return true
+}
+
+// batchSize doubles the batch for as long as the store grows in spite of full batches. So expiry keeps up with any
+// write rate, and a backlog on an otherwise quiet partition goes in small steps.
+func (s *sweeper) batchSize(storeBytes int64) int {
+	limit := max(s.limit, expiryBatch)
+	if s.limit > 0 && storeBytes > s.bytes {
+		limit = min(2*limit, maxExpiryBatch)
+	}
+	s.bytes = storeBytes
+	return limit
+}
+
+// schedule sets the time of the next sweep from the result of this one.
+func (s *sweeper) schedule(ticks uint64, e *expired, nearlyFull bool) {
+	wasFull := s.wasFull
+	s.limit, s.wasFull = 0, e.isFull()
+	switch {
+	case e.isFull(), wasFull: // a short batch after a full one may only be the end of a round
+		s.limit, s.pause = e.limit, 0
+	case e.count >= expiryBatch:
+		s.limit, s.pause = e.limit, 1
+	case nearlyFull:
+		s.pause = 1
+	case e.count == 0 || e.count > fewExpired || e.unfinished:
+		s.pause = soonExpiryTicks
+	default:
+		s.pause = min(2*max(s.pause, soonExpiryTicks), expiryTicks)
+	}
+	s.next = ticks + s.pause
+}
+
+// expired is the result of one sweep.
+type expired struct {
+	now        int64
+	limit      int      // of count
+	args       [][]byte // of expireCommand
+	format     int      // of the batch for it
+	count      int      // of keys and fields
+	bytes      int      // of args
+	unfinished bool     // the sweep stopped before the end of the index
+}
+
+func (e *expired) isFull() bool { return e.count >= e.limit || e.bytes >= maxExpiryBytes }
+
+// find needs the store's lock for writing.
+func (e *expired) find(st *store.Store) {
+	add := func(key []byte) {
+		if e.isFull() || command.IsLocked(st, key, nil) {
+			return // the next round finds it again
 		}
-		e.args = append(e.args, append([]byte(nil), key...))
+		before, room := e.count, e.limit-e.count
 		e.count++
 		if it, _ := st.Get(key); it.Kind == store.Hash && !it.Expired(e.now) {
 			h := keyspace.OpenHash(st, key, it, e.now)
 			e.count += h.Over()
 			e.format = fieldsFormat
 		}
-	})
+		key = bytes.Clone(key)
+		for n := min(e.count-before, room); n > 0 && e.bytes < maxExpiryBytes; n -= expiryBatch {
+			e.args, e.bytes = append(e.args, key), e.bytes+len(key)
+		}
+	}
+	for range e.limit / sweepStepKeys {
+		st.Expired(e.now, e.limit-e.count, add)
+		if e.unfinished = st.IsSweeping(); !e.unfinished || e.isFull() {
+			return
+		}
+	}
 }

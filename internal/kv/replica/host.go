@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/ringkv/ringkv/internal/kv/capacity"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/ring"
@@ -51,6 +52,8 @@ type Request struct {
 	Wait *Wait
 	// Sent is set for a write that came from another node, or has been sent to one.
 	Sent *Sent
+	// Delay is the Gate's own: how long the write has waited for room.
+	Delay capacity.Delay
 }
 
 // IsWrite tells whether the command goes through the log.
@@ -159,6 +162,7 @@ type Options struct {
 	ID        uint64
 	Node      cluster.NodeID
 	Host      Host
+	Gate      Gate // nil: no limits
 	Clock     Clock
 	Log       *wal.Group
 	FS        vfs.FS

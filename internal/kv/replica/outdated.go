@@ -48,7 +48,7 @@ func (r *Replica) catchUp() {
 }
 
 // abstaining tells whether the replica stands for no election.
-func (r *Replica) abstaining() bool { return r.outdated != "" || r.doubt.open.Load() }
+func (r *Replica) abstaining() bool { return r.outdated != "" || r.doubt.open.Load() || r.isLoading() }
 
 // tooNew tells whether an entry could not be executed because a later build wrote it.
 func tooNew(err error) bool {

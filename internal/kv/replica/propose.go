@@ -109,15 +109,19 @@ func (r *Replica) proposeQueued() {
 	if len(r.waiters.all) > 0 {
 		r.endWaits(r.clock.Monotonic())
 	}
+	if r.proposeExpiry() && r.alone != nil {
+		return // it has one entry in flight at a time
+	}
 	p.buffer = r.queue.take(p.buffer)
 	if len(p.buffer) == 0 && len(r.waiters.due) == 0 {
 		return
 	}
-	calls := r.gather(r.admit(r.stay(r.recall(p.buffer))))
+	calls := r.gather(r.admit(r.passGate(r.stay(r.recall(p.buffer)))))
 	clear(p.buffer)
 	if len(calls) > 0 {
 		r.enter(calls)
 	}
+	r.releaseUnproposed()
 }
 
 // enter makes calls the next entry.

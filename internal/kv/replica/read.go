@@ -79,11 +79,16 @@ func (r *Replica) ReadAny(c *Request) bool {
 	r.published.Lock()
 	usable := r.published.readable
 	r.published.Unlock()
-	if !usable {
+	st := r.store.Load()
+	if !usable || r.isLoading() {
 		return false
 	}
 	c.Call.ReadAny = true // it may be behind, so nothing that is under way is worth a wait
 	r.run(c.Call, r.now())
+	if st != r.store.Load() { // it may have read the placeholder for a snapshot
+		c.Call.Out.Reset()
+		return false
+	}
 	return !c.Call.Astray
 }
 

@@ -97,14 +97,14 @@ type Replica struct {
 
 	applied     uint64
 	appliedTerm uint64
-	expireAt    uint64 // ticks: the next look for what has expired
-	expiryPause uint64 // ticks between the last look and the next
 	config      cluster.Config
 	reported    cluster.Config // config, as far as its commit is on stable storage
 	shape, born Shape          // what the partition has of the slots now, and had at first
 	owing       map[uint32]struct{}
 
 	proposals    proposals
+	sweeper      sweeper
+	room         room
 	waiters      waiters
 	parked       parked
 	served       served
@@ -200,6 +200,7 @@ func New(o Options, recovered *wal.Replica) (*Replica, error) {
 	}
 	r.setState()
 	r.publish()
+	r.account()
 	return r, nil
 }
 
@@ -228,7 +229,7 @@ func (r *Replica) startRaft(hard *raftpb.HardState) error {
 	if err != nil {
 		return fmt.Errorf("partition %d replica %d: start raft: %w", r.partition, r.id, err)
 	}
-	r.rn = rn
+	r.rn, r.room.postponed = rn, nil
 	r.hard = hardState{newest: wal.HardState{Term: hard.GetTerm(), Vote: hard.GetVote(), Commit: hard.GetCommit()}}
 	r.raftTerm, r.raftLeader, r.raftRole, r.leading = hard.GetTerm(), 0, raft.StateFollower, false
 	return nil
@@ -266,6 +267,7 @@ func newReplica(o Options) *Replica {
 		acked:     map[uint64]int64{},
 		seen:      map[uint64]cluster.NodeID{},
 		incoming:  map[uint64]*incomingSnapshot{},
+		room:      room{gate: o.Gate},
 		proposals: proposals{pending: map[uint64]*proposal{}},
 		context:   command.Context{Partition: o.Partition, Databases: o.Databases},
 		databases: o.Databases,

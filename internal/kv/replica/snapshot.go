@@ -61,7 +61,10 @@ const newRests = 6
 // so that the log up to there can go. Writes go on meanwhile.
 func (r *Replica) maybeCompact() {
 	c := &r.compact
-	if c.running || len(r.owing) > 0 || !c.wanted && !r.hasLongLog() || r.applied < r.log.FirstIndex() || r.outdated != "" || !r.host.BeginCompaction() {
+	if c.running || len(r.owing) > 0 || !c.wanted && !r.hasLongLog() || r.applied < r.log.FirstIndex() || r.outdated != "" {
+		return
+	}
+	if r.isLoading() || !r.host.BeginCompaction() {
 		return
 	}
 	meta, err := json.Marshal(r.snapshotMeta())
@@ -205,7 +208,7 @@ func (r *Replica) sendSnapshot(to cluster.NodeID, m *raftpb.Message) {
 type incomingSnapshot struct {
 	header SnapshotHeader
 	ref    *wal.SnapshotRef
-	store  *store.Store
+	store  *store.Store // nil: it is loaded after it is installed; see reload.go
 }
 
 // ReceiveSnapshot stores a snapshot stream and offers it to the group. It blocks
@@ -222,7 +225,6 @@ func (r *Replica) ReceiveSnapshot(from cluster.NodeID, h SnapshotHeader, body io
 	in := &incomingSnapshot{
 		header: h,
 		ref:    &wal.SnapshotRef{Term: h.Term, Index: h.Index, Received: true, Meta: meta},
-		store:  r.newStore(),
 	}
 	// The time keeps names of an earlier life apart: the log may start with such a file,
 	// and the one that comes now may have to go.
@@ -232,8 +234,11 @@ func (r *Replica) ReceiveSnapshot(from cluster.NodeID, h SnapshotHeader, body io
 	if err := r.write(in.ref, name, func(w io.Writer) error { _, err := io.Copy(pacedWriter{w, rest}, body); return err }); err != nil {
 		return err
 	}
-	if err := r.load(in.store, name, rest); err != nil {
-		return err
+	if r.hasRoomFor(in.ref.Size) {
+		in.store = r.newStore()
+		if err := r.load(in.store, name, rest); err != nil {
+			return err
+		}
 	}
 	r.host.Post(r, func() { r.offer(from, in) })
 	return nil
@@ -256,6 +261,10 @@ func (r *Replica) offer(from cluster.NodeID, in *incomingSnapshot) {
 		r.logger.Info("a snapshot is not taken yet: another partition begins with what the log has", "index", h.Index)
 		r.removeSnapshot(in.ref)
 		return // the leader finds that out, and sends another
+	}
+	if r.isLoading() {
+		r.removeSnapshot(in.ref)
+		return
 	}
 	r.mayCut(h.Index)
 	r.incoming[h.Index] = in
@@ -297,6 +306,12 @@ func (r *Replica) install(in *incomingSnapshot) {
 	if h.Meta.Shape != nil {
 		r.shape = *h.Meta.Shape
 	}
+	if in.store == nil {
+		in.store = r.newStore()
+		r.room.loading.Store(true)
+		defer r.loadInstalled(in.ref.File)
+	}
+	r.served, r.context.Store = served{}, nil        // they would keep the old state in memory
 	in.store.SetSlots(r.shape.Slots, r.shape.Splits) // nobody else has it yet
 	r.store.Store(in.store)
 	r.applied, r.appliedTerm, r.config, r.reported = h.Index, h.Term, h.Meta.Config, h.Meta.Config

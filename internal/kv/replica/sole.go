@@ -31,7 +31,7 @@ func (r *Replica) ForceSoleVoter(req *cluster.SoleVoter) error {
 		return fmt.Errorf("partition %d: replica %d is no voter: %w", r.partition, r.id, cluster.ErrInvalid)
 	case r.outdated != "":
 		return fmt.Errorf("partition %d: replica %d waits for a newer build: %s: %w", r.partition, r.id, r.outdated, cluster.ErrConflict)
-	case r.frozen || r.compact.running || r.IsOwing():
+	case r.frozen || r.compact.running || r.IsOwing() || r.isLoading():
 		return fmt.Errorf("partition %d: busy writing a snapshot: %w", r.partition, cluster.ErrConflict)
 	}
 	config := cluster.Config{

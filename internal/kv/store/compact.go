@@ -7,16 +7,21 @@ import (
 
 // Arenas are compacted in small steps: every write that may leave garbage also
 // pays for a bounded piece of the work, so there is no pause and no goroutine.
+// A node that is short of memory tolerates less garbage (LimitGarbage) and
+// compacts without writes (Compact).
 const (
-	// Compaction runs while more than a quarter of the arena is dead.
-	deadDivisor = 4
+	// Compaction runs while more than 1/divisor of the arena is dead. With the
+	// largest divisor it copies 39 bytes to free one.
+	defaultDivisor = 4
+	maxDivisor     = 40
 	// compactFloor is the garbage in bytes below which it is not worth the work.
 	compactFloor = 64 << 10
-	// A write of n bytes pays for looking at compactRate x n + compactBase
-	// bytes. The victim is at most 3/4 live whenever there is one, so looking
-	// at 4 bytes wins at least one: 6 stays ahead of any stream of writes.
-	compactRate = 6
+	// A write of n bytes pays for looking at 1.5 x divisor x n + compactBase
+	// bytes. At least 1/divisor of the best victim is dead, so that stays ahead
+	// of any stream of writes.
 	compactBase = 512
+	// maxCompactStep bounds what a single write pays.
+	maxCompactStep = 4 << 20
 )
 
 // compaction is a walk through one chunk that moves its live records away.
@@ -28,30 +33,50 @@ type compaction struct {
 	notBefore int64
 }
 
-// compactSome does a piece of work that fits a write of that many bytes. It
-// must not run between find and the use of what find returned.
-func (s *Store) compactSome(written int) {
-	if s.compact.victim == 0 && !s.chooseVictim() {
-		return
+// LimitGarbage makes the store compact while dead records take more than 1/divisor of its arena. The divisor is
+// clamped to what is worth the copying. It needs the lock for writing.
+func (s *Store) LimitGarbage(divisor int) {
+	if divisor > s.divisor {
+		s.compact.notBefore = 0
 	}
-	victim := s.compact.victim
-	for budget := compactRate*written + compactBase; budget > 0; {
+	s.divisor = divisor
+}
+
+func (s *Store) deadDivisor() int { return min(max(s.divisor, defaultDivisor), maxDivisor) }
+
+// Compact looks at about budget bytes of records and frees the chunks with the most garbage. It needs the lock for
+// writing, and must not run between find and the use of what find returned.
+func (s *Store) Compact(budget int) {
+	for budget > 0 && (s.compact.victim != 0 || s.chooseVictim()) {
+		victim := s.compact.victim
 		c := &s.arena.chunks[victim]
 		if s.compact.offset >= len(c.data) {
 			// A chunk goes with its last live record, except when that died
 			// while the chunk was still open.
 			s.freeChunk(victim)
-			return
+			budget -= compactBase
+			continue
 		}
 		r := record(c.data[s.compact.offset:])
 		size := r.size()
 		s.moveIfLive(makeLocation(victim, s.compact.offset), r)
 		budget -= size
-		if s.compact.victim != victim {
-			return // freed with its last live record
+		if s.compact.victim == victim { // else it was freed with its last live record
+			s.compact.offset += size
 		}
-		s.compact.offset += size
 	}
+}
+
+// compactSome does a piece of work that fits a write of that many bytes.
+func (s *Store) compactSome(written int) {
+	s.Compact(min(s.deadDivisor()*written*3/2+compactBase, maxCompactStep))
+}
+
+// hasGarbage tells whether there is enough garbage to look for a victim.
+func (s *Store) hasGarbage() bool {
+	a := &s.arena
+	garbage := a.used - a.live
+	return garbage >= max(compactFloor, s.compact.notBefore) && garbage*int64(s.deadDivisor()) >= a.used
 }
 
 // moveIfLive copies the record to an open chunk if the index points to it.
@@ -81,12 +106,11 @@ func (s *Store) move(e entry, r record) entry {
 // chooseVictim picks the chunk with the least live bytes in proportion, if there
 // is enough garbage. Chunks that a snapshot holds would not give memory back.
 func (s *Store) chooseVictim() bool {
-	a := &s.arena
-	garbage := a.used - a.live
-	if garbage < max(compactFloor, a.used/deadDivisor, s.compact.notBefore) {
+	if !s.hasGarbage() {
 		return false
 	}
-	best, bestLive := uint32(0), 1.0
+	a := &s.arena
+	best, bestLive := uint32(0), 1-0.5/float64(s.deadDivisor())
 	for n := range a.chunks {
 		c := &a.chunks[n]
 		if c.data == nil || a.isOpen(uint32(n)) || s.index.isFrozen(c.epoch) {
@@ -97,6 +121,7 @@ func (s *Store) chooseVictim() bool {
 		}
 	}
 	if best == 0 {
+		garbage := a.used - a.live
 		s.compact.notBefore = garbage + garbage/8
 		return false
 	}

@@ -110,6 +110,10 @@ func (s *Store) Expired(now int64, limit int, fn func(key []byte)) (more bool) {
 	return s.expiry.soonest < now
 }
 
+// IsSweeping tells whether the next call of Expired continues a round. If not it starts one, and may find keys that the
+// last call found. It needs the lock for reading.
+func (s *Store) IsSweeping() bool { return s.expiry.position > 0 }
+
 // expiredIn calls fn for the expired keys of a segment and makes its bound exact.
 func (s *Store) expiredIn(g *segment, now int64, fn func(key []byte)) (found int) {
 	g.soonest = noExpiry

@@ -20,6 +20,8 @@ type index struct {
 	// while there are any.
 	epoch  uint32
 	shared int
+	// copied is the bytes of replaced segments that only snapshots still use.
+	copied int64
 	// lent is an epoch: what is older than it may be in another store, too, for good; see Store.Split.
 	lent uint32
 }
@@ -52,10 +54,18 @@ func (x *index) segmentOf(tag uint32) uint32 {
 func (x *index) writable(n uint32) *segment {
 	g := &x.segments[n]
 	if x.isShared(g.epoch) {
+		x.noteReplaced(g)
 		g.slots = append([]entry(nil), g.slots...)
 		g.epoch = x.epoch
 	}
 	return g
+}
+
+// noteReplaced accounts for the slots of a segment that is about to get new ones.
+func (x *index) noteReplaced(g *segment) {
+	if x.isFrozen(g.epoch) {
+		x.copied += int64(len(g.slots)) * 8
+	}
 }
 
 // insert adds an entry for a key that is not in the index.
@@ -119,6 +129,7 @@ func (x *index) pack() bool {
 
 func (x *index) resize(n uint32, slots int) {
 	g := &x.segments[n]
+	x.noteReplaced(g)
 	x.slots += slots - len(g.slots)
 	x.widest = max(x.widest, slots)
 	*g = g.resized(slots, x.epoch)
@@ -135,6 +146,7 @@ func (x *index) split(n, tag uint32) bool {
 		x.double()
 	}
 	before := len(x.segments[n].slots)
+	x.noteReplaced(&x.segments[n])
 	zero, one := x.segments[n].split(x.epoch)
 	m := x.take(one)
 	x.segments[n] = zero

@@ -134,7 +134,7 @@ func (p *Snapshot) Release() {
 	defer s.Unlock()
 	s.index.shared--
 	if s.index.shared == 0 {
-		s.pinned = 0
+		s.pinned, s.index.copied = 0, 0
 	}
 	s.compact.notBefore = 0
 	*p = Snapshot{}

@@ -165,7 +165,7 @@ func (s *Store) keepChunks(own ring.Range, unseen uint32) (alone int64) {
 func (x *index) clone() index {
 	c := *x
 	c.directory, c.segments, c.vacant = slices.Clone(x.directory), slices.Clone(x.segments), slices.Clone(x.vacant)
-	c.shared = 0
+	c.shared, c.copied = 0, 0
 	return c
 }
 

@@ -52,6 +52,7 @@ type Store struct {
 	index    index
 	arena    arena
 	compact  compaction
+	divisor  int // see LimitGarbage
 	expiry   expiry
 	gone     gone
 	answers  answers
@@ -184,7 +185,7 @@ func (s *Store) clear(of []byte) {
 	s.revision++
 	s.noteChange(ChangeClear, String, of, nil, 0)
 	if s.index.shared > 0 {
-		s.pinned += s.arena.held + s.nodes.held
+		s.pinned += s.arena.held + s.nodes.held + s.index.copied + int64(s.index.slots)*8
 	}
 	epoch, shared := s.index.epoch, s.index.shared
 	s.index = newIndex()
@@ -213,7 +214,7 @@ func ItemBytes(key []byte, it Item) int {
 // dead records, free room, index, answers, history, and what snapshots keep alive. It
 // needs the lock for reading.
 func (s *Store) MemoryBytes() int64 {
-	return max(0, s.arena.held+s.nodes.bytes()-s.apart.bytes) + s.pinned + s.index.bytes() + int64(cap(s.arena.chunks))*48 +
+	return max(0, s.arena.held+s.nodes.bytes()-s.apart.bytes) + s.pinned + s.index.copied + s.index.bytes() + int64(cap(s.arena.chunks))*48 +
 		s.answers.memory() + s.history.held() + int64(len(s.users.document)) + s.annex.bytes + s.slots.memory()
 }
 

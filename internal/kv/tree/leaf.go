@@ -140,6 +140,9 @@ func (l leaf) splice(i, offset, k int, element []byte, put bool) leaf {
 		out.setLength(form, i, len(element))
 		copy(out[offset+shift:], element)
 	}
+	if cap(out) > roomFor(size+size/16)+128 { // give back what deleted elements took
+		return slices.Clone(out[:size])
+	}
 	return out[:size]
 }
 

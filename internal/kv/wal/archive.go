@@ -41,7 +41,7 @@ func (g *Group) unarchived() (segment uint32, entries int, ok bool) {
 // keepsForArchive tells whether a segment that nothing else needs must stay. backlog is how many
 // bytes of such segments there are.
 func (k *keeper) keepsForArchive(segment uint64, backlog int64) bool {
-	if !k.archiving.Load() || k.full.Load() {
+	if !k.archiving.Load() || k.isShort() {
 		return false
 	}
 	if u := k.usage.Load(); u != nil && uint64(backlog) > u.Total/backlogShare {

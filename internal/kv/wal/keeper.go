@@ -30,6 +30,7 @@ type keeper struct {
 	sealed  []*segment // with a last note that is not synced
 
 	full    atomic.Bool
+	trim    atomic.Bool // see Log.Trim
 	ballast bool // the ballast is in place
 	usage   atomic.Pointer[vfs.Usage]
 	stuck   bool // deleting failed; what else could be deleted stays
@@ -376,7 +377,7 @@ func (k *keeper) removeSegments() {
 			return
 		}
 		sealed -= s.bytes
-		if sealed < k.opts.RetainBytes && !k.full.Load() || k.keepsForArchive(s.number, unneeded) {
+		if sealed < k.opts.RetainBytes && !k.isShort() || k.keepsForArchive(s.number, unneeded) {
 			return
 		}
 		unneeded -= s.bytes

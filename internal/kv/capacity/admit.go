@@ -1,0 +1,275 @@
+package capacity
+
+import "time"
+
+// maxDelay bounds the wait of a write with a distant deadline.
+const maxDelay = int64(10 * time.Second)
+
+// Demand is what a write adds to one partition, in bytes.
+type Demand struct {
+	Partition uint32
+	// Carried is the size of the write. It may replace as much, so it is never the reason for a refusal, as in Redis.
+	Carried int64
+	// Growth is what the write adds beyond that. It has to fit.
+	Growth int64
+}
+
+// Patience says how long a write can wait.
+type Patience struct {
+	// Since is when the write arrived, in milliseconds since the Unix epoch. What had expired by then is deleted before
+	// the write is refused.
+	Since int64
+	// Overdue is set if the write should be answered now.
+	Overdue bool
+}
+
+// Outcome is the kind of a Verdict.
+type Outcome uint8
+
+// The outcomes, from best to worst.
+const (
+	Admit Outcome = iota
+	Wait
+	Refuse
+)
+
+// Resource is what a node can run out of.
+type Resource uint8
+
+// The resources.
+const (
+	Memory Resource = iota
+	Storage
+	// Log is the room on the volume for the log, until the next snapshot is complete.
+	Log
+	// Pinned is the memory that open snapshots keep from being freed.
+	Pinned
+)
+
+// Verdict is the decision about a write. The other fields are set for a refusal.
+type Verdict struct {
+	Outcome  Outcome
+	Resource Resource
+	Node     string // its name
+	// Used is the live memory or the data on the volume, and Limit how large that may be.
+	Used, Limit int64
+	// Growth is that of the write on this node.
+	Growth int64
+}
+
+// overshootShare: writes in flight may together exceed a limit by 1/overshootShare. Without that, overwrites on an
+// almost full node would go one at a time.
+const overshootShare = 64
+
+// staleReports is how many reports of a leader may be under way while the others still count on the room that it has used.
+const staleReports = 3
+
+// logShares: a tight volume grants 1/logShares of its log room in each logPeriod, and at least minLogGrant bytes.
+const (
+	logShares   = 16
+	minLogGrant = 64 << 10
+)
+
+// TryReserve admits writes of so many bytes in all to a partition that this node leads, if every node has ample room.
+// Otherwise each needs a call of Admit.
+func (l *Ledger) TryReserve(partition uint32, bytes int64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.hasCredit(bytes) {
+		return false
+	}
+	l.reserve(partition, bytes)
+	return true
+}
+
+func (l *Ledger) hasCredit(bytes int64) bool {
+	return bytes < l.credit && (l.heap.frozen == 0 || !l.heap.isAbove(slowAbove))
+}
+
+func (l *Ledger) reserve(partition uint32, bytes int64) {
+	if own := l.replicas[partition]; own != nil {
+		own.Reserved += bytes
+	}
+	l.credit, l.stale = l.credit-bytes, true
+}
+
+// Admit decides about a write to a partition that this node leads. An admitted write counts as in flight until Update
+// says otherwise.
+func (l *Ledger) Admit(now int64, d Demand, p Patience) Verdict {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	v := l.judge(now, []Demand{d}, p)
+	if v.Outcome != Admit {
+		return v
+	}
+	bytes := d.Carried + d.Growth
+	l.reserve(d.Partition, bytes)
+	for _, n := range l.nodes {
+		if n.takes(d.Partition) {
+			n.inFlight, n.unreported, n.logged = n.inFlight+bytes, n.unreported+bytes, n.logged+d.Carried
+		}
+	}
+	l.stale = false // judge has renewed the projections, and the loop has kept them current
+	return v
+}
+
+// Check is Admit without a reservation, for any partition.
+func (l *Ledger) Check(now int64, d Demand, p Patience) Verdict {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.judge(now, []Demand{d}, p)
+}
+
+// Hold decides about a transaction that this node coordinates. The growth of an admitted one counts as in flight until
+// Release.
+func (l *Ledger) Hold(now int64, demands []Demand, p Patience) (v Verdict) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	total := int64(0)
+	for _, d := range demands {
+		total += d.Carried + d.Growth
+	}
+	if !l.hasCredit(total) {
+		v = l.judge(now, demands, p)
+	}
+	if v.Outcome == Admit {
+		for _, d := range demands {
+			l.held[d.Partition] += d.Growth
+		}
+		l.credit, l.stale = l.credit-total, true
+	}
+	return v
+}
+
+// Release ends a Hold.
+func (l *Ledger) Release(demands []Demand) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, d := range demands {
+		if l.held[d.Partition] -= d.Growth; l.held[d.Partition] == 0 {
+			delete(l.held, d.Partition)
+		}
+	}
+	l.stale = true
+}
+
+// Storage returns the data on this node's volume and how large it may be, as a verdict about a write that adds nothing.
+func (l *Ledger) Storage(now int64) Verdict {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.project(now)
+	g := l.self.storage()
+	if !g.limited {
+		return Verdict{}
+	}
+	v := l.self.refusal(g, 0)
+	if g.used < g.limit {
+		v.Outcome = Admit
+	}
+	return v
+}
+
+// judge returns the worst verdict of the nodes that a write concerns.
+func (l *Ledger) judge(now int64, demands []Demand, p Patience) (worst Verdict) {
+	l.project(now)
+	for _, n := range l.nodes {
+		sum, concerned := Demand{}, false
+		for _, d := range demands {
+			if n.takes(d.Partition) {
+				sum.Carried, sum.Growth, concerned = sum.Carried+d.Carried, sum.Growth+d.Growth, true
+			}
+		}
+		if !concerned {
+			continue
+		}
+		v := n.judgeLog(now, p, n == &l.self)
+		for _, g := range n.gauges() {
+			if next := n.judgeGauge(g, sum, p); next.Outcome > v.Outcome || next.Outcome == Refuse && v.Resource == Log {
+				v = next
+			}
+		}
+		if n == &l.self && v.Outcome == Admit {
+			v = l.judgeGarbage(now, p)
+		}
+		if v.Outcome > worst.Outcome {
+			worst = v
+		}
+	}
+	return worst
+}
+
+func (n *node) judgeGauge(g gauge, d Demand, p Patience) Verdict {
+	if !g.limited {
+		return Verdict{}
+	}
+	if g.used+g.weight*d.Growth >= g.limit {
+		if n.due < p.Since && !p.Overdue {
+			return Verdict{Outcome: Wait}
+		}
+		return n.refusal(g, d.Growth)
+	}
+	// A write that fits goes when it is alone. Beside others it needs room for all of them. Other leaders fill the same
+	// room, so between two reports each takes only a share of it.
+	room, bytes := (g.limit+g.limit/overshootShare-g.used)/g.weight, d.Carried+d.Growth
+	if n.inFlight > 0 && n.inFlight+bytes > room || n.leaders > 1 && n.unreported > 0 && n.unreported+bytes > room/(staleReports*n.leaders) {
+		return Verdict{Outcome: Wait}
+	}
+	return Verdict{}
+}
+
+func (n *node) refusal(g gauge, growth int64) Verdict {
+	v := Verdict{Outcome: Refuse, Resource: g.resource, Node: n.Name, Used: g.used, Limit: g.limit, Growth: growth}
+	if g.resource == Storage {
+		// The limit includes the second snapshot of the largest replica; state it for the data alone.
+		if v.Used = n.data; g.limit > 0 {
+			v.Limit = int64(float64(g.limit) * float64(n.data+1) / float64(g.used+2))
+		}
+	}
+	return v
+}
+
+// judgeLog spreads the room that a tight volume has for its log over the time that its snapshot takes.
+func (n *node) judgeLog(now int64, p Patience, isSelf bool) Verdict {
+	switch {
+	case !n.Disk.Tight:
+	case n.Disk.LogRoom == 0 && p.Overdue:
+		return Verdict{Outcome: Refuse, Resource: Log, Node: n.Name}
+	case n.Disk.LogRoom == 0:
+		return Verdict{Outcome: Wait}
+	case p.Overdue, !isSelf && now-n.heardAt >= reportFresh:
+	case n.logged >= max(n.Disk.LogRoom/logShares/max(n.leaders, 1), minLogGrant):
+		return Verdict{Outcome: Wait}
+	}
+	return Verdict{}
+}
+
+// judgeGarbage slows writes down while snapshots pin too much. It refuses one only to keep the process alive.
+func (l *Ledger) judgeGarbage(now int64, p Patience) Verdict {
+	switch h := &l.heap; {
+	case !h.mustSlowDown(now):
+	case !p.Overdue:
+		return Verdict{Outcome: Wait}
+	case h.isExhausted():
+		return Verdict{Outcome: Refuse, Resource: Pinned, Node: l.self.Name, Used: h.Live + h.Garbage, Limit: h.Limit}
+	}
+	return Verdict{}
+}
+
+// Delay tracks how long a write has waited for room. The zero value is a write that has not been looked at.
+type Delay struct {
+	since int64 // see Patience.Since
+	until int64
+}
+
+// Begin starts the wait, unless it has started. wall is in milliseconds since the Unix epoch. The write may wait for
+// two thirds of the time to its deadline, so that it can still be executed.
+func (d *Delay) Begin(now, wall, deadline int64) {
+	if d.until == 0 {
+		d.since, d.until = wall, now+min((deadline-now)/3*2, maxDelay)
+	}
+}
+
+// Patience returns the state of the wait.
+func (d *Delay) Patience(now int64) Patience {
+	return Patience{Since: d.since, Overdue: now >= d.until}
+}

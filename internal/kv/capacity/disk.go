@@ -1,0 +1,77 @@
+package capacity
+
+import (
+	"math/bits"
+	"time"
+)
+
+// A volume holds one snapshot of each replica, a second snapshot of one replica while that is being written, and the
+// log. Only a new snapshot frees log or deleted data, so there must always be room for one:
+//
+//	| ballast | snapshots | new snapshot | log | free for the log | 2 segments |
+const (
+	// spareSegments stay free for deletes and for the writes that are admitted before a leader hears of a full volume.
+	spareSegments = 2
+	// The data leaves the log at least minLogSegments and 1/minLogShare of the volume.
+	minLogSegments = 2
+	minLogShare    = 16
+	// capacityMemory is for how long a volume counts with the largest capacity that was seen. File systems report the
+	// blocks of a deleted file as free only a moment later.
+	capacityMemory = int64(time.Second)
+)
+
+// Disk is what a volume has room for, in bytes.
+type Disk struct {
+	// Known is false if the size of the volume is not.
+	Known bool
+	// DataLimit bounds the data of all replicas plus, once more, that of the largest. It is negative if other files
+	// leave too little room even for the log.
+	DataLimit int64
+	// Tight is set if the log must be compacted soon. LogRoom is then how much it may grow until that is done.
+	Tight   bool
+	LogRoom int64
+}
+
+// Files is a measurement of a volume, in bytes.
+type Files struct {
+	// Capacity is the free space plus all files of the node.
+	Capacity int64
+	// Snapshots are the current ones. Log is the segments that must stay until a replica writes a new snapshot, and
+	// Retained those that the log could give up now.
+	Snapshots, Log, Retained int64
+	// Segment and Ballast are the log's settings.
+	Segment, Ballast int64
+	// Full is set if the log cannot get another segment.
+	Full bool
+}
+
+// Volume turns measurements into limits. The zero value is ready to use.
+type Volume struct {
+	highest, next int64 // capacities: the largest in the last period and this one, and in this one
+	since         int64 // start of this period
+}
+
+// Plan returns the limits of the volume, and whether the log should give up the segments that it only retains.
+// largest is the data of the node's largest replica.
+func (v *Volume) Plan(now int64, f Files, largest int64) (d Disk, trim bool) {
+	if now-v.since >= capacityMemory/2 {
+		v.highest, v.next, v.since = v.next, 0, now
+	}
+	v.highest, v.next = max(v.highest, f.Capacity), max(v.next, f.Capacity)
+	usable := v.highest - f.Ballast - spareSegments*f.Segment
+	d = Disk{Known: true, DataLimit: coarse(usable - minLogSegments*f.Segment - v.highest/minLogShare)}
+	room := usable - f.Snapshots - largest - f.Log
+	if d.Tight = f.Full || room < f.Log; d.Tight && !f.Full {
+		d.LogRoom = max(room, 0)
+	}
+	return d, room-f.Retained < f.Segment
+}
+
+// coarse keeps ten significant bits, so that small changes of a shared volume cause no report.
+func coarse(n int64) int64 {
+	if n <= 0 {
+		return n
+	}
+	shift := max(bits.Len64(uint64(n))-10, 0)
+	return n >> shift << shift
+}

@@ -1,0 +1,196 @@
+package capacity
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// A node reports when something has changed, at most every reportGap, and at least every reportInterval.
+	reportGap      = int64(10 * time.Millisecond)
+	reportInterval = int64(time.Second)
+	// A report counts for reportLife. What it says about writes in flight counts for reportFresh.
+	reportLife  = int64(5 * time.Second)
+	reportFresh = int64(300 * time.Millisecond)
+	// largeShrink is how many freed bytes are reported at once, whatever the gap.
+	largeShrink = 256 << 10
+	// logPeriod is the period for which a tight volume grants a part of its log room.
+	logPeriod = int64(100 * time.Millisecond)
+)
+
+// Ledger keeps the capacity of this node and of its peers. It is safe for concurrent use.
+type Ledger struct {
+	mu       sync.Mutex
+	heap     heap
+	replicas map[uint32]*local
+	held     map[uint32]int64 // by partition; see Hold
+	self     node
+	nodes    []*node // self, then the peers by ID
+
+	// stale is set if something has changed since the projections were made.
+	stale bool
+	// credit is how many bytes can be admitted to any partition without a look at the projections.
+	credit     int64
+	nearlyFull bool
+	periodAt   int64 // start of the logPeriod
+
+	sent   []byte // the last report
+	sentAt int64
+	urgent bool // the next report does not wait for reportGap
+}
+
+// local is a replica on this node.
+type local struct {
+	Replica
+	garbage  Garbage
+	reported int64 // Data plus Reserved in the last report
+}
+
+// node is the last report of a node, and what follows from all reports.
+type node struct {
+	Report
+	id      string
+	heardAt int64
+	logged  int64 // bytes admitted in this logPeriod
+	projection
+}
+
+// New returns the ledger of a node with a name and a memory limit; 0 is no limit.
+func New(name string, memoryLimit int64) *Ledger {
+	l := &Ledger{replicas: map[uint32]*local{}, held: map[uint32]int64{}, stale: true}
+	l.self.Name, l.nodes = name, []*node{&l.self}
+	l.SetMemoryLimit(memoryLimit)
+	return l
+}
+
+// SetMemoryLimit changes the limit of this node.
+func (l *Ledger) SetMemoryLimit(bytes int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.self.MemoryLimit, l.heap.Limit, l.stale, l.credit = bytes, bytes, true, 0
+}
+
+// SetDisk changes the limits of this node's volume.
+func (l *Ledger) SetDisk(d Disk) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if d != l.self.Disk {
+		l.self.Disk, l.stale, l.credit = d, true, 0
+	}
+}
+
+// Update records the state of a replica on this node. Its Reserved replaces what Admit has added. freed is true if peers
+// may be refusing writes for room that is free now, so that a report should go out at once.
+func (l *Ledger) Update(r Replica, g Garbage) (p Pressure, freed bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	own := l.replicas[r.Partition]
+	if own == nil {
+		own = &local{}
+		l.replicas[r.Partition] = own
+	}
+	if r != own.Replica {
+		l.stale = true
+	}
+	if released := max(own.Reserved-r.Reserved, 0); r.Live-own.Live > released {
+		l.credit -= r.Live - own.Live - released // more than it was admitted for
+	}
+	if l.nearlyFull && r.Leader {
+		large := own.reported-r.Data-r.Reserved >= largeShrink || r.Due == 0 && own.Due != 0
+		freed, l.urgent = large || r.Data < own.Data, l.urgent || large
+	}
+	l.heap.add(own, -1)
+	own.Replica, own.garbage = r, g
+	l.heap.add(own, 1)
+	l.heap.publish()
+	return Pressure{Divisor: l.heap.divisor(), Collect: l.heap.isAbove(collectAbove), NearlyFull: l.nearlyFull}, freed
+}
+
+// Remove forgets a replica of this node.
+func (l *Ledger) Remove(partition uint32) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if own := l.replicas[partition]; own != nil {
+		l.heap.add(own, -1)
+		l.heap.publish()
+		delete(l.replicas, partition)
+		l.stale = true
+	}
+}
+
+// Replicas returns the replicas of this node by partition.
+func (l *Ledger) Replicas() []Replica {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.listOwn()
+	return slices.Clone(l.self.Replicas)
+}
+
+// listOwn brings self.Replicas up to date.
+func (l *Ledger) listOwn() {
+	list := l.self.Replicas[:0]
+	for _, own := range l.replicas {
+		list = append(list, own.Replica)
+	}
+	slices.SortFunc(list, func(a, b Replica) int { return cmp.Compare(a.Partition, b.Partition) })
+	l.self.Replicas = list
+}
+
+// Receive records the report of a peer.
+func (l *Ledger) Receive(now int64, from string, r Report) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	i, known := slices.BinarySearchFunc(l.nodes[1:], from, func(n *node, id string) int { return cmp.Compare(n.id, id) })
+	if i++; !known {
+		l.nodes = slices.Insert(l.nodes, i, &node{id: from})
+	}
+	n := l.nodes[i]
+	if !known || r.Disk.Tight || r.MemoryLimit != n.MemoryLimit {
+		l.credit = 0
+	}
+	n.Report, n.heardAt, l.stale = r, now, true
+}
+
+// Tick forgets peers that have stopped reporting, and renews the projections. Call it every 100 ms.
+func (l *Ledger) Tick(now int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.nodes = slices.DeleteFunc(l.nodes, func(n *node) bool {
+		gone := n != &l.self && now-n.heardAt > reportLife
+		l.stale = l.stale || gone || n.inFlight > 0
+		return gone
+	})
+	if now-l.periodAt >= logPeriod*9/10 {
+		l.periodAt = now
+		for _, n := range l.nodes {
+			n.logged = 0
+		}
+	}
+	l.project(now)
+}
+
+// Announce calls send with this node's encoded report, if one is due. send must not block or use the ledger; it is
+// called with the lock held so that reports leave in order.
+func (l *Ledger) Announce(now int64, send func(report []byte)) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.sent != nil && !l.urgent && now-l.sentAt < reportGap {
+		return
+	}
+	l.urgent = false
+	l.listOwn()
+	report := l.self.Encode()
+	if bytes.Equal(report, l.sent) && !l.self.Disk.Tight && now-l.sentAt < reportInterval {
+		return
+	}
+	for _, own := range l.replicas {
+		if size := own.Data + own.Reserved; size != own.reported {
+			own.reported, l.stale = size, true
+		}
+	}
+	l.sent, l.sentAt = report, now
+	send(report)
+}

@@ -1,0 +1,157 @@
+package capacity
+
+import (
+	"fmt"
+	"math"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+const (
+	mib    = 1 << 20
+	second = int64(time.Second)
+)
+
+func follower(partition uint32, bytes int64) Replica {
+	return Replica{Partition: partition, Member: true, Data: bytes, Live: bytes}
+}
+
+func leading(partition uint32, bytes int64) Replica {
+	return Replica{Partition: partition, Member: true, Leader: true, Data: bytes, Live: bytes, Due: math.MaxInt64}
+}
+
+func outcome(l *Ledger, now int64, partition uint32) Outcome {
+	return l.Check(now, Demand{Partition: partition, Carried: 100}, Patience{Since: 1000}).Outcome
+}
+
+func TestAFullFollowerStopsOnlyItsPartitionsAndNotForever(t *testing.T) {
+	l := New("a", 0)
+	l.Update(leading(0, 10*mib), Garbage{})
+	l.Update(leading(1, 10*mib), Garbage{})
+	l.Receive(0, "b", Report{Name: "b", MemoryLimit: 64 * mib, Replicas: []Replica{follower(0, 10*mib), leading(2, 54*mib)}})
+	require.False(t, l.TryReserve(0, 1))
+	require.Equal(t, Verdict{Outcome: Refuse, Node: "b", Used: 64 * mib, Limit: 64 * mib}, l.Check(0, Demand{}, Patience{}))
+	require.Equal(t, Admit, outcome(l, 0, 1))
+	require.Zero(t, l.Room(0, 0))
+	require.EqualValues(t, math.MaxInt64, l.Room(0, 1))
+
+	l.Tick(reportLife + 1)
+	require.Equal(t, Admit, outcome(l, reportLife+1, 0))
+}
+
+func TestAFollowerCountsWithTheSizeOfItsLeader(t *testing.T) {
+	l := New("a", 0)
+	l.Update(leading(0, 70*mib), Garbage{})
+	l.Receive(0, "b", Report{Name: "b", MemoryLimit: 64 * mib, Replicas: []Replica{follower(0, mib)}})
+	require.Equal(t, Refuse, outcome(l, 0, 0), "it lags")
+	l.Receive(0, "b", Report{Name: "b", MemoryLimit: 64 * mib, Replicas: []Replica{follower(0, 70*mib)}})
+	_, freed := l.Update(leading(0, 60*mib), Garbage{})
+	require.True(t, freed)
+	require.Equal(t, Admit, outcome(l, 0, 0), "it has not applied the delete yet")
+}
+
+func TestWritesInFlightAddUp(t *testing.T) {
+	l := New("a", 100*mib)
+	l.Update(leading(0, 10*mib), Garbage{})
+	grow := Demand{Growth: 60 * mib}
+	require.Equal(t, Admit, l.Admit(0, grow, Patience{}).Outcome)
+	require.Equal(t, Wait, l.Admit(0, grow, Patience{}).Outcome)
+	l.Update(leading(0, 10*mib), Garbage{})
+	require.Equal(t, Admit, l.Hold(0, []Demand{grow}, Patience{}).Outcome, "the first added nothing")
+	require.Equal(t, Wait, l.Admit(0, grow, Patience{}).Outcome)
+	l.Release([]Demand{grow})
+	l.Update(leading(0, 70*mib), Garbage{})
+	require.Equal(t, Refuse, l.Admit(0, Demand{Growth: 31 * mib}, Patience{}).Outcome)
+	require.Equal(t, Admit, l.Admit(0, Demand{Growth: 29 * mib}, Patience{}).Outcome)
+}
+
+// Five leaders fill one node as fast as they may, and hear of each other two rounds late.
+func TestLeadersShareTheRoomOfAFollower(t *testing.T) {
+	const leaders, limit = 5, 64 * mib
+	ledgers, sizes, reports := make([]*Ledger, leaders), make([]int64, leaders), make([]Report, leaders)
+	small := Report{Name: "small", MemoryLimit: limit}
+	for i := range ledgers {
+		ledgers[i] = New(fmt.Sprint(i), 0)
+		ledgers[i].Update(leading(uint32(i), 0), Garbage{})
+		reports[i].Replicas = []Replica{leading(uint32(i), 0)}
+		small.Replicas = append(small.Replicas, follower(uint32(i), 0))
+	}
+	total := int64(0)
+	for round := range int64(50) {
+		now := round * 2 * reportGap
+		for i, l := range ledgers {
+			l.Receive(now, "small", small)
+			for j, r := range reports {
+				if j != i {
+					l.Receive(now, fmt.Sprint(j), r)
+				}
+			}
+		}
+		for i, l := range ledgers {
+			l.Announce(now, func(b []byte) { reports[i], _ = Decode(b) })
+			for l.Admit(now, Demand{Partition: uint32(i), Growth: mib / 4}, Patience{}).Outcome == Admit {
+				sizes[i], total = sizes[i]+mib/4, total+mib/4
+				l.Update(leading(uint32(i), sizes[i]), Garbage{})
+			}
+		}
+	}
+	require.InEpsilon(t, limit, total, 0.05)
+}
+
+func TestWritesWaitForKeysThatHadExpired(t *testing.T) {
+	l := New("a", 64*mib)
+	full := leading(0, 64*mib)
+	full.Due = 999
+	l.Update(full, Garbage{})
+	require.Equal(t, Wait, outcome(l, 0, 0))
+	require.Equal(t, Refuse, l.Check(0, Demand{}, Patience{Since: 1000, Overdue: true}).Outcome)
+	full.Due = 1000
+	l.Update(full, Garbage{})
+	require.Equal(t, Refuse, outcome(l, 0, 0))
+}
+
+func TestPinnedGarbageSlowsWritesDownWithinItsAllowance(t *testing.T) {
+	l := New("a", 100*mib)
+	garbage, last := int64(0), int64(0)
+	for now := int64(0); now < 10*second; now += second / 10 {
+		for l.Update(leading(0, 60*mib), Garbage{Bytes: garbage, Frozen: true}); l.MayApply(now); garbage += 4096 {
+			l.Update(leading(0, 60*mib), Garbage{Bytes: garbage + 4096, Frozen: true})
+		}
+		require.Equal(t, Wait, outcome(l, now, 0))
+		require.Greater(t, garbage, last, "writes never stall")
+		last = garbage
+	}
+	require.Less(t, garbage, int64(40*mib))
+	require.True(t, l.SnapshotsShouldHurry())
+	require.True(t, l.IsStarved())
+	require.Equal(t, Admit, l.Check(10*second, Demand{}, Patience{Overdue: true}).Outcome)
+	p, _ := l.Update(leading(0, 60*mib), Garbage{Bytes: garbage, Compactable: true})
+	require.True(t, p.Collect)
+	require.False(t, l.MaySnapshot())
+	require.Equal(t, Admit, outcome(l, 10*second, 0))
+}
+
+func TestAVolumeOfThreeTimesTheDataIsEnough(t *testing.T) {
+	const volume = 957 * mib // what ext4 leaves of 1 GiB
+	var v Volume
+	d, trim := v.Plan(0, Files{Capacity: volume, Snapshots: 342 * mib, Log: 30 * mib, Segment: 30 * mib, Ballast: 31 * mib}, 342*mib)
+	require.Greater(t, d.DataLimit, int64(2*342*mib))
+	require.False(t, d.Tight || trim)
+}
+
+func TestReportsSurviveEncodingAndDamage(t *testing.T) {
+	r := Report{
+		Name: "n1", MemoryLimit: mib, Disk: Disk{Known: true, Tight: true, DataLimit: -5, LogRoom: 7},
+		Replicas: []Replica{leading(3, 9), {Partition: 4, Data: 1, Live: 2, Reserved: 3, Due: 4}},
+	}
+	b := r.Encode()
+	got, ok := Decode(append(b, "a later field"...))
+	require.True(t, ok)
+	require.Equal(t, r, got)
+	for n := range b {
+		_, ok := Decode(b[:n])
+		require.False(t, ok, n)
+	}
+}

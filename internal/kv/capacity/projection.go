@@ -1,0 +1,127 @@
+package capacity
+
+import (
+	"math"
+	"slices"
+)
+
+// projection is what a node holds once it has applied all that the leaders of its partitions have.
+type projection struct {
+	partitions    []uint32 // whose writes it takes, sorted
+	memory        int64
+	data, largest int64 // on disk: of all replicas, and of the largest
+	inFlight      int64 // admitted by any leader, and not applied there
+	unreported    int64 // growth of the partitions that this node leads, of which the other leaders have not heard
+	leaders       int64 // nodes that lead its partitions
+	due           int64 // see Replica.Due
+}
+
+// leader is a partition as its leader has it.
+type leader struct {
+	*Replica
+	node *node
+}
+
+// project renews the projections and the credit if something has changed.
+func (l *Ledger) project(now int64) {
+	if !l.stale {
+		return
+	}
+	l.listOwn()
+	l.self.heardAt = now
+	leaders := make(map[uint32]leader, len(l.replicas))
+	for _, n := range l.nodes {
+		for i := range n.Replicas {
+			r := &n.Replicas[i]
+			if other, ok := leaders[r.Partition]; r.Leader && (!ok || n.heardAt > other.node.heardAt) {
+				leaders[r.Partition] = leader{r, n}
+			}
+		}
+	}
+	l.stale, l.credit, l.nearlyFull = false, math.MaxInt64/2, false
+	for _, n := range l.nodes {
+		l.projectNode(now, n, leaders)
+		for _, g := range n.gauges() {
+			if g.limited {
+				l.credit = min(l.credit, ((g.limit-g.used)/g.weight-n.inFlight)/(staleReports*max(n.leaders, 1))-n.unreported)
+				l.nearlyFull = l.nearlyFull || g.used >= g.limit-g.limit/16
+			}
+		}
+		if n.Disk.Tight {
+			l.credit = min(l.credit, 0)
+		}
+	}
+}
+
+func (l *Ledger) projectNode(now int64, n *node, leaders map[uint32]leader) {
+	p := projection{partitions: n.partitions[:0], due: math.MaxInt64}
+	var room [8]*node
+	seen := room[:0]
+	for _, r := range n.Replicas {
+		if r.Member {
+			p.partitions = append(p.partitions, r.Partition)
+			p.inFlight += l.held[r.Partition]
+		}
+		if lead, ok := leaders[r.Partition]; ok && r.Member {
+			r.Live, r.Data = liveAt(&r, lead.Data), lead.Data
+			p.due = min(p.due, lead.Due)
+			if now-lead.node.heardAt < reportFresh {
+				p.inFlight += lead.Reserved
+			}
+			if lead.node == &l.self {
+				p.unreported += max(0, lead.Data+lead.Reserved-l.replicas[r.Partition].reported)
+			}
+			if !slices.Contains(seen, lead.node) {
+				seen = append(seen, lead.node)
+			}
+		}
+		p.memory, p.data, p.largest = p.memory+r.Live, p.data+r.Data, max(p.largest, r.Data)
+	}
+	slices.Sort(p.partitions)
+	p.leaders = int64(len(seen))
+	n.projection = p
+}
+
+// liveAt estimates the memory of a replica when it has so much data.
+func liveAt(r *Replica, data int64) int64 {
+	if data >= r.Data {
+		return r.Live + data - r.Data
+	}
+	return int64(float64(r.Live) * float64(data) / float64(r.Data))
+}
+
+func (p *projection) takes(partition uint32) bool {
+	_, found := slices.BinarySearch(p.partitions, partition)
+	return found
+}
+
+// gauge is the use of one resource of a node.
+type gauge struct {
+	resource    Resource
+	limited     bool
+	used, limit int64
+	weight      int64 // how often a new byte may count
+}
+
+func (n *node) storage() gauge {
+	return gauge{resource: Storage, limited: n.Disk.Known, used: n.data + n.largest, limit: n.Disk.DataLimit, weight: 2}
+}
+
+func (n *node) gauges() [2]gauge {
+	return [2]gauge{n.storage(), {resource: Memory, limited: n.MemoryLimit > 0, used: n.memory, limit: n.MemoryLimit, weight: 1}}
+}
+
+// Room returns how many more bytes of memory the fullest node with a replica of the partition can give to live data.
+// It is negative if a node is over its limit, and math.MaxInt64 if none has a limit.
+func (l *Ledger) Room(now int64, partition uint32) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.project(now)
+	room := int64(math.MaxInt64)
+	for _, n := range l.nodes {
+		if n.MemoryLimit > 0 && n.takes(partition) {
+			room = min(room, n.MemoryLimit-n.memory)
+		}
+	}
+	return room
+}

@@ -1,0 +1,34 @@
+package command
+
+import "github.com/ringkv/ringkv/internal/kv/store"
+
+// Growth returns about how many bytes the part of a place adds beyond what the client has sent. It is called after Act,
+// with the place's store locked for reading. A store that lacks the keys gives an estimate for new keys.
+func (p *Plan) Growth(at *Place, st *store.Store) (sum int64) {
+	s := p.act.of(at.Partition)
+	switch {
+	case s == nil:
+		return 0
+	case p.gather:
+		return max(0, at.grown)
+	}
+	moved := int64(0) // includes values that come from other places
+	for _, c := range s.calls {
+		sum += c.Growth(st)
+		if c.Spec.Flags&DenyOOM != 0 {
+			moved += int64(CommandSize(c.Args))
+		}
+	}
+	return sum + max(0, moved-int64(CommandSize(p.call.Args)))
+}
+
+// measure adds the size of each place's gathered keys to its growth, or subtracts it if sign is -1.
+func (p *Plan) measure(gathered *store.Store, sign int64) {
+	for _, at := range p.Places {
+		for _, key := range at.keys {
+			if it, ok := gathered.Get(key); ok {
+				at.grown += sign * gathered.SizeOf(key, it)
+			}
+		}
+	}
+}

@@ -1,0 +1,195 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/capacity"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
+)
+
+const mib = 1 << 20
+
+// pipeline sends n commands at once, and returns the first error reply or "".
+func (s *seat) pipeline(n int, args func(i int) []string) (refusal string) {
+	calls := make([]*command.Call, n)
+	for i := range calls {
+		calls[i] = s.newCall(args(i)...)
+	}
+	s.node.Submit(calls)
+	for _, c := range calls {
+		if reply := string(c.Wait()); reply[0] == '-' && refusal == "" {
+			refusal = reply
+		}
+	}
+	return refusal
+}
+
+// limitMemory gives a node a limit and waits until the others know it.
+func limitMemory(t *testing.T, small *seat, bytes int64, all ...*seat) {
+	small.node.admission.ledger.SetMemoryLimit(bytes)
+	partition := small.node.allReplicas()[0].Partition()
+	for _, s := range all {
+		require.Eventually(t, func() bool {
+			return s.node.admission.ledger.Room(s.node.clock.Monotonic(), partition) <= bytes
+		}, patience, time.Millisecond)
+	}
+}
+
+// followerOf returns a node that does not lead partition 0, and the others.
+func followerOf(seats []*seat) (follower *seat, others []*seat) {
+	for _, s := range seats {
+		if _, leads := s.node.replica(0).Leadership(); !leads && follower == nil {
+			follower = s
+		} else {
+			others = append(others, s)
+		}
+	}
+	return follower, others
+}
+
+func TestOverwritesAreNeverRefused(t *testing.T) {
+	t.Parallel()
+	const limit, keys = 8 * mib, 6500
+	for name, write := range map[string]func(key, value string) []string{
+		"strings": func(key, value string) []string { return []string{"SET", key, value} },
+		"a hash":  func(key, value string) []string { return []string{"HSET", "h", key, value[:len(value)*3/4]} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSeat(t, "n1")
+			m := testMap([]*seat{s}, 1, 1)
+			m.BatchFormat = command.LatestFormat
+			m.Settings.CompactionBytes = mib // snapshots all the time
+			publish(t, m, s)
+			waitReady(t, s)
+			limitMemory(t, s, limit, s)
+			random, value := rand.New(rand.NewPCG(1, 2)), strings.Repeat("v", 1100)
+			for round := range 4 * keys / 100 {
+				require.Empty(t, s.pipeline(100, func(i int) []string {
+					key := round*100 + i
+					if key >= keys {
+						key = random.IntN(keys)
+					}
+					return write(strconv.Itoa(key), value[:900+random.IntN(200)])
+				}))
+				require.Less(t, s.node.admission.ledger.Footprint(), uint64(limit+limit/8))
+			}
+			require.Greater(t, s.node.admission.ledger.Usage().Live, int64(limit*6/10))
+		})
+	}
+}
+
+func TestExpiredKeysAndDeletedCollectionsCauseNoRefusal(t *testing.T) {
+	t.Parallel()
+	s := startSpreading(t, 1, 1, 1)[0]
+	limitMemory(t, s, 4*mib, s)
+	value, large := strings.Repeat("v", 1000), []string{"SETRANGE", "large", strconv.Itoa(3 * mib), "x"}
+	fill := func(args func(key string) []string) (keys int) {
+		for ; s.pipeline(100, func(i int) []string { return args(strconv.Itoa(keys + i)) }) == ""; keys += 100 {
+			require.Less(t, keys, 5000)
+		}
+		return keys
+	}
+	fill(func(key string) []string { return []string{"HSET", "h", key, value} })
+	require.Equal(t, ":1\r\n", s.do("DEL", "h"))
+	require.Equal(t, ":3145729\r\n", s.do(large...))
+	require.Equal(t, ":1\r\n", s.do("DEL", "large"))
+
+	keys := fill(func(key string) []string { return []string{"SET", key, value} })
+	at := time.Now().UnixMilli() + 200
+	require.Empty(t, s.pipeline(keys, func(i int) []string { return []string{"PEXPIREAT", strconv.Itoa(i), strconv.FormatInt(at, 10)} }))
+	require.Eventually(t, func() bool { return time.Now().UnixMilli() > at }, patience, time.Millisecond)
+	require.Equal(t, ":3145729\r\n", s.do(large...))
+}
+
+func TestAFullFollowerRefusesWritesUntilItIsGone(t *testing.T) {
+	t.Parallel()
+	const limit = 8 * mib
+	seats := startCluster(t, 3, 1, 3)
+	small, others := followerOf(seats)
+	limitMemory(t, small, limit, seats...)
+	refusal := others[0].pipeline(100, func(i int) []string { return []string{"SETRANGE", strconv.Itoa(i), "1000000", "x"} })
+	require.Regexp(t, "^-"+regexp.QuoteMeta(command.ErrOOM+" Node "+small.name+" holds "), refusal)
+	require.Contains(t, others[1].do("COPY", "0", "copy"), "-OOM ")
+	require.Equal(t, ":1\r\n", others[1].do("DEL", "1"))
+	require.Equal(t, ":1\r\n", others[1].do("COPY", "0", "copy"))
+	require.Eventually(t, func() bool { return small.node.admission.ledger.Usage().Live > limit*3/4 }, patience, time.Millisecond)
+	require.LessOrEqual(t, small.node.admission.ledger.Usage().Peak, int64(limit))
+
+	small.stopNoticed(others...)
+	require.Eventually(t, func() bool { return others[0].do("COPY", "0", "more") == ":1\r\n" }, patience, 100*time.Millisecond)
+}
+
+// Keys a to d lie in four partitions.
+func TestCrossPartitionTransactionsNeedRoomForAllParts(t *testing.T) {
+	t.Parallel()
+	seats := startSpreading(t, 3, 8, 3)
+	s, small := seats[0], seats[2]
+	limitMemory(t, small, 8*mib, seats...)
+	oom := "-" + command.ErrOOM + " Node " + small.name
+	require.Contains(t, s.exec(nil, "SETRANGE a 3000000 x", "SETRANGE b 3000000 x", "SETRANGE c 3000000 x"), oom)
+	require.Equal(t, ":0\r\n", s.do("EXISTS", "a", "b", "c"))
+	require.Equal(t, "*2 :3000001 :3000001", lines(s.exec(nil, "SETRANGE a 3000000 x", "SETRANGE b 3000000 x")))
+	require.Eventually(t, func() bool { return s.node.admission.ledger.Room(s.node.clock.Monotonic(), 0) < 3*mib }, patience, time.Millisecond)
+	require.Contains(t, s.do("COPY", "a", "c"), oom)
+	require.Contains(t, s.script("redis.call('SET', KEYS[2], redis.call('GET', KEYS[1]))", "2", "a", "c"), oom)
+
+	small.node.admission.ledger.SetMemoryLimit(1)
+	for _, s := range seats {
+		require.Eventually(t, func() bool { return s.node.admission.ledger.Room(s.node.clock.Monotonic(), 0) < 0 }, patience, time.Millisecond)
+	}
+	require.Contains(t, s.script("return redis.call('MSET', KEYS[1], 1, KEYS[2], 2)", "2", "c", "d"), oom)
+	require.Equal(t, ":2", s.script("return redis.call('DEL', KEYS[1], KEYS[2])", "2", "a", "b"), "a script may still delete")
+	require.Eventually(t, func() bool { return locks(seats) == 0 }, patience, retryAfter)
+}
+
+func TestDeletingWhatTheRefusalAsksForFreesTheVolumesOfFollowers(t *testing.T) {
+	t.Parallel()
+	var seats []*seat
+	for i := range 3 {
+		s := seatOn(t, fmt.Sprintf("/n%d", i+1))
+		s.fs = crashfs.New()
+		s.start()
+		seats = append(seats, s)
+	}
+	publish(t, testMap(seats, 1, 3), seats...)
+	waitReady(t, seats...)
+	first, others := followerOf(seats)
+	second, leader := followerOf(others)
+	s := leader[0]
+	for _, f := range []*seat{first, second} {
+		f.fs.(*crashfs.FS).SetSize(24 * mib)
+	}
+	require.Eventually(t, func() bool {
+		v := s.node.admission.ledger.Check(s.node.clock.Monotonic(), capacity.Demand{Growth: 12 * mib}, capacity.Patience{})
+		return v.Outcome == capacity.Refuse
+	}, patience, time.Millisecond, "the leader has heard")
+
+	value, keys, refusal := strings.Repeat("v", 64<<10), 0, ""
+	for ; refusal == ""; keys++ {
+		require.Less(t, keys, 24*16)
+		refusal = s.pipeline(1, func(int) []string { return []string{"SET", strconv.Itoa(keys), value} })
+	}
+	require.Greater(t, keys, 7*16)
+	asked := regexp.MustCompile(`^-DISKFULL the volume of node (` + first.name + `|` + second.name + `) .* delete at least (\d+) MiB`).
+		FindStringSubmatch(refusal)
+	require.NotNil(t, asked, refusal)
+	require.Eventually(t, func() bool {
+		status, err := first.node.Status(context.Background())
+		return err == nil && strings.Contains(strings.Join(status.Problems, ""), "delete at least")
+	}, patience, 10*time.Millisecond)
+	mebibytes, _ := strconv.Atoi(asked[2])
+	require.Empty(t, s.pipeline(mebibytes*16, func(i int) []string { return []string{"DEL", strconv.Itoa(i)} }))
+	for range 24 * 16 { // the size of the volumes
+		require.Equal(t, "+OK\r\n", s.do("SET", "0", value))
+	}
+}

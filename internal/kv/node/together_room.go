@@ -1,0 +1,75 @@
+package node
+
+import (
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/capacity"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
+
+// Once a cross-partition transaction is decided, no participant can refuse its part. So the coordinator checks that all
+// parts fit, between preparing and deciding.
+
+// noKeys stands in for a partition without a replica on this node. Nothing changes it.
+var noKeys = store.New(0)
+
+// allowShrinking lets a script lock keys on a full node, where it may still delete. withRoom refuses it if it adds data.
+func (t *together) allowShrinking() {
+	if t.call.Spec.WhenFull == nil {
+		return
+	}
+	a := t.node.admission
+	now := a.clock.Monotonic()
+	t.plan.CheckedLater = slices.ContainsFunc(t.plan.Places, func(at *command.Place) bool {
+		return a.ledger.Check(now, capacity.Demand{Partition: at.Partition}, capacity.Patience{Overdue: true}).Outcome == capacity.Refuse
+	})
+}
+
+// withRoom calls commit when all participants have room for their parts, or aborts the transaction.
+func (t *together) withRoom(participants []*command.Place, commit func()) {
+	if t.call.Spec.Flags&command.DenyOOM == 0 {
+		commit()
+		return
+	}
+	var demands []capacity.Demand
+	for _, at := range participants {
+		st := noKeys
+		if r := t.node.replica(at.Partition); r != nil {
+			st = r.Store()
+		}
+		st.RLock()
+		growth := t.plan.Growth(at, st)
+		st.RUnlock()
+		if growth > 0 { // else the participant's own check is enough
+			demands = append(demands, capacity.Demand{Partition: at.Partition, Growth: growth})
+		}
+	}
+	if len(demands) == 0 {
+		commit()
+		return
+	}
+	a := t.node.admission
+	now := a.clock.Monotonic()
+	t.delay.Begin(now, a.clock.WallMillis(), t.deadline())
+	switch v := a.ledger.Hold(now, demands, t.delay.Patience(now)); {
+	case v.Outcome == capacity.Admit:
+		t.demands = demands
+		commit()
+	case v.Outcome == capacity.Refuse:
+		t.release(t.plan.Places)
+		t.refuse(a.message(v))
+	case t.isLate() || t.node.isStopping():
+		t.giveBack(t.plan.Places, []byte("-"+command.ErrGivenUp))
+	default:
+		t.node.afterFunc(admissionRetry, func() { t.withRoom(participants, commit) })
+	}
+}
+
+// releaseRoom ends the reservation that withRoom made.
+func (t *together) releaseRoom() {
+	if t.demands != nil {
+		t.node.admission.ledger.Release(t.demands)
+		t.demands = nil
+	}
+}

@@ -1,0 +1,82 @@
+package node
+
+import (
+	"github.com/ringkv/ringkv/internal/kv/capacity"
+	"github.com/ringkv/ringkv/internal/kv/vfs"
+	"github.com/ringkv/ringkv/internal/kv/wal"
+)
+
+// A log segment is 1/segmentShare of the volume, within these bounds, so that a small volume has room for data.
+const (
+	segmentShare    = 32
+	minSegmentBytes = 1 << 20
+	maxSegmentBytes = 64 << 20
+)
+
+// segmentBytes returns the size of new log segments on the volume with a directory.
+func segmentBytes(fs vfs.FS, dir string) int64 {
+	u, err := fs.Usage(dir)
+	if err != nil || u.Total == 0 {
+		return maxSegmentBytes
+	}
+	return min(max(int64(u.Total/segmentShare)&^(minSegmentBytes-1), minSegmentBytes), maxSegmentBytes)
+}
+
+// volume watches the node's disk. It tells the ledger what fits, and picks the snapshots that free space.
+type volume struct {
+	log     *wal.Log
+	ledger  *capacity.Ledger
+	planner capacity.Volume
+}
+
+// check measures the volume. If space is tight it returns the partitions whose next snapshot frees some, best first.
+func (v *volume) check(now int64) (tight bool, compact []uint32) {
+	s, err := v.log.Space()
+	if err != nil || s.Total == 0 {
+		// The log reports the error, and notices by itself when it has no room.
+		v.ledger.SetDisk(capacity.Disk{Tight: v.log.Full()})
+		return v.log.Full(), nil
+	}
+	replicas, largest := v.ledger.Replicas(), int64(0)
+	for _, r := range replicas {
+		largest = max(largest, r.Data)
+	}
+	disk, trim := v.planner.Plan(now, capacity.Files{
+		Capacity: s.Free + s.Own, Snapshots: s.Snapshots, Log: s.Needed, Retained: s.Retained,
+		Segment: s.Segment, Ballast: s.Ballast, Full: v.log.Full(),
+	}, largest)
+	v.ledger.SetDisk(disk)
+	v.log.Trim(trim)
+	if !disk.Tight {
+		return false, nil
+	}
+	oldest, _, holds := v.log.Holding()
+	shrunk, most := uint32(0), s.Segment/4
+	found := false
+	for _, r := range replicas {
+		if r.Data >= s.Free {
+			continue // its snapshot would fail, and take the last room from the log meanwhile
+		}
+		if holds && r.Partition == oldest {
+			compact = append(compact, oldest)
+		}
+		if ref := v.log.Group(r.Partition).Snapshot(); ref != nil && ref.Size-r.Data-r.Data/4 > most {
+			shrunk, most, found = r.Partition, ref.Size-r.Data-r.Data/4, true
+		}
+	}
+	if found {
+		compact = append(compact, shrunk)
+	}
+	return true, compact
+}
+
+// diskProblem says what to do if the node's volume causes writes to be refused, or returns "".
+func (n *Node) diskProblem() string {
+	if v := n.admission.ledger.Storage(n.clock.Monotonic()); v.Outcome == capacity.Refuse {
+		return diskAdvice(v)
+	}
+	if n.log.Full() {
+		return "enlarge it or remove other files"
+	}
+	return ""
+}

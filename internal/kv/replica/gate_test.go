@@ -1,0 +1,76 @@
+package replica
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/ringkv/ringkv/internal/kv/capacity"
+	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/command"
+)
+
+// tightGate admits all writes on a node that has no memory to spare.
+type tightGate struct{ pinned bool }
+
+func (*tightGate) Admit(_ *Replica, writes []*Request) Admission { return Admission{Admitted: writes} }
+func (g *tightGate) MayApply(*Replica) bool                      { return !g.pinned }
+func (*tightGate) Fits(int64) bool                               { return false }
+func (*tightGate) Account(capacity.Replica, capacity.Garbage) capacity.Pressure {
+	return capacity.Pressure{}
+}
+
+func TestAFollowerConfirmsEntriesThatItCannotApplyYet(t *testing.T) {
+	s, gate := newStand(t), &tightGate{pinned: true}
+	s.r.room.gate = gate
+	s.step(2, entriesOf(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "a")))
+	s.sync()
+	s.step(2, entriesOf(5, initialIndex+2, 5, batch(2, 2, 1000, "APPEND", "k", "b")))
+	s.sync()
+	confirmed := s.take(raftpb.MsgAppResp)
+	require.EqualValues(t, initialIndex+3, confirmed[len(confirmed)-1].GetIndex())
+	require.Equal(t, "$-1\r\n", s.read(1000, "GET", "k"))
+	gate.pinned = false
+	s.round()
+	require.Equal(t, "$2\r\nab\r\n", s.read(1000, "GET", "k"))
+}
+
+// slowHost runs background work only when the test says so.
+type slowHost struct {
+	*stand
+	tasks []func()
+}
+
+func (h *slowHost) Background(fn func()) { h.tasks = append(h.tasks, fn) }
+
+func TestASnapshotThatDoesNotFitBesideTheOldStateReplacesItFirst(t *testing.T) {
+	s, leader := newStand(t), newStand(t)
+	old := entriesOf(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "old"))
+	s.step(2, old)
+	s.sync()
+	leader.step(2, entriesOf(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "old"), batch(2, 2, 1000, "SET", "k", "new")))
+	leader.sync()
+	host := &slowHost{stand: s}
+	s.r.host, s.r.room.gate = host, &tightGate{}
+	s.receive(leader)
+	require.Zero(t, s.r.Store().Len(), "the old state is gone before the new one is loaded")
+
+	index := s.r.applied
+	s.step(2, entriesOf(5, index, 5, batch(2, 3, 1000, "APPEND", "k", "er")))
+	s.r.Compact()
+	for range 3 * s.r.timing.ElectionTicks {
+		s.r.Tick()
+		s.sync()
+	}
+	require.Empty(t, s.take(raftpb.MsgPreVote))
+	require.Equal(t, index, s.r.applied)
+	get := &Request{Call: command.NewCall(catalog.Commands.Lookup([]byte("GET")), [][]byte{[]byte("GET"), []byte("k")}, 2)}
+	require.False(t, s.r.ReadAny(get))
+	require.Len(t, host.tasks, 1, "no snapshot is written of the placeholder")
+
+	host.tasks[0]()
+	s.sync()
+	require.True(t, s.r.ReadAny(get))
+	require.Equal(t, "$5\r\nnewer\r\n", string(get.Call.Out.Buf))
+}

@@ -1,0 +1,35 @@
+package replica
+
+import "runtime"
+
+// A follower normally loads a received snapshot beside its old state, and swaps the two. If both do not fit into the
+// node's memory, it installs the snapshot file alone, drops the old state, and loads the file then. Until that is done it
+// serves no reads, applies no entries, writes no snapshot and does not stand for election. Its log takes entries.
+
+// hasRoomFor tells whether a snapshot of so many bytes can be loaded while the old state exists.
+func (r *Replica) hasRoomFor(bytes int64) bool { return r.room.gate == nil || r.room.gate.Fits(bytes) }
+
+// isLoading tells whether the store is an empty placeholder. Any goroutine may call it.
+func (r *Replica) isLoading() bool { return r.room.loading.Load() }
+
+// loadInstalled fills the store from the snapshot that the log starts with.
+func (r *Replica) loadInstalled(file string) {
+	st := r.newStore()
+	r.host.Background(func() {
+		runtime.GC() // so that the new state reuses the memory of the old one
+		err := r.load(st, file, runtime.Gosched)
+		r.host.Post(r, func() {
+			if !r.running() {
+				return
+			}
+			if err != nil {
+				r.refuse(err)
+				return
+			}
+			st.SetSlots(r.shape.Slots, r.shape.Splits)
+			r.store.Store(st)
+			r.room.loading.Store(false)
+			r.announce()
+		})
+	})
+}

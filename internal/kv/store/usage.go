@@ -1,0 +1,37 @@
+package store
+
+// Usage separates the memory that a store needs from the memory that it will give back.
+type Usage struct {
+	// Data is about the size of a snapshot, and almost the same on all replicas with the same content.
+	Data int64
+	// Live is the memory that the content needs, including the index and the history.
+	Live int64
+	// Garbage is the memory of dead records, and the memory that only snapshots use.
+	Garbage int64
+	// Due is a lower bound, in milliseconds since the Unix epoch, of when Live next shrinks without a write: something
+	// expires, or a deleted collection is freed. It is math.MaxInt64 for never. Only calls of Expired raise the bound.
+	Due int64
+	// Frozen is set while a snapshot is open. Until it is released, most garbage cannot be freed.
+	Frozen bool
+	// Compactable is set while Compact has work to do.
+	Compactable bool
+	// Divisor is what LimitGarbage has set.
+	Divisor int
+}
+
+// Usage returns the store's memory use. It needs the lock for reading.
+func (s *Store) Usage() Usage {
+	u := Usage{
+		Data:        s.Bytes() + 8*int64(s.Len()) + s.annex.bytes,
+		Garbage:     s.arena.used - s.arena.live + s.pinned + s.index.copied,
+		Due:         s.expiry.soonest,
+		Frozen:      s.index.shared > 0,
+		Compactable: s.compact.victim != 0 || s.hasGarbage(),
+		Divisor:     s.divisor,
+	}
+	u.Live = max(0, s.MemoryBytes()-u.Garbage)
+	if s.HasDoomed() {
+		u.Due = 0
+	}
+	return u
+}
