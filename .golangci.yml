@@ -210,11 +210,17 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/kv/store
           deny: *ours
+        capacity:
+          list-mode: lax
+          files: ["**/internal/kv/capacity/**"]
+          allow: [github.com/ringkv/ringkv/internal/kv/capacity]
+          deny: *ours
         replica:
           list-mode: lax
           files: ["**/internal/kv/replica/**"]
           allow:
             - github.com/ringkv/ringkv/internal/kv/replica
+            - github.com/ringkv/ringkv/internal/kv/capacity
             - github.com/ringkv/ringkv/internal/kv/cluster
             - github.com/ringkv/ringkv/internal/kv/catalog
             - github.com/ringkv/ringkv/internal/kv/command
@@ -240,6 +246,7 @@ linters:
           files: ["**/internal/kv/node/**"]
           allow:
             - github.com/ringkv/ringkv/internal/kv/node
+            - github.com/ringkv/ringkv/internal/kv/capacity
             - github.com/ringkv/ringkv/internal/kv/budget
             - github.com/ringkv/ringkv/internal/kv/access
             - github.com/ringkv/ringkv/internal/kv/backup

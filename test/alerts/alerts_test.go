@@ -84,6 +84,11 @@ func TestAlertsFireWhenSomethingMustBeDone(t *testing.T) {
 		{"a tenth is left", "RingkvVolumeFilling", `load 1m
   ringkv_disk_free_bytes{namespace="web", pod="shop-0"} 10x90
   ringkv_disk_total_bytes{namespace="web", pod="shop-0"} 100x90`, 20 * time.Minute, "A volume of KVCluster web/shop has only 10% left: raise storage.size"},
+		{"the next snapshot barely fits", "RingkvVolumeFilling", `load 1m
+  ringkv_disk_data_bytes{namespace="web", pod="shop-0"} 36x90
+  ringkv_disk_data_limit_bytes{namespace="web", pod="shop-0"} 40x90
+  ringkv_disk_free_bytes{namespace="web", pod="shop-0"} 50x90
+  ringkv_disk_total_bytes{namespace="web", pod="shop-0"} 100x90`, 20 * time.Minute, "A volume of KVCluster web/shop has only 10% left: raise storage.size"},
 		{"a fifth is left", "RingkvVolumeFilling", `load 1m
   ringkv_disk_free_bytes{namespace="web", pod="shop-0"} 20x90
   ringkv_disk_total_bytes{namespace="web", pod="shop-0"} 100x90`, 20 * time.Minute, ""},

@@ -58,7 +58,11 @@ groups:
           description: "Run: kubectl kv doctor --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
           runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvmemoryfilling
       - alert: RingkvVolumeFilling
-        expr: min by (namespace, kvcluster) (label_replace(ringkv_disk_free_bytes / ringkv_disk_total_bytes, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) < 0.15
+        expr: >-
+          min by (namespace, kvcluster) (label_replace(
+            (1 - ringkv_disk_data_bytes / (ringkv_disk_data_limit_bytes > 0) < ringkv_disk_free_bytes / ringkv_disk_total_bytes)
+            or ringkv_disk_free_bytes / ringkv_disk_total_bytes,
+          "kvcluster", "$1", "pod", "(.+)-[0-9]+")) < 0.15
         for: 15m
         labels: {severity: warning}
         annotations:

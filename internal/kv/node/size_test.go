@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/budget"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/transport"
@@ -42,7 +43,7 @@ func TestALongReplyOfAnotherNodeIsWaitedFor(t *testing.T) {
 		sent := &sentReplies{}
 		answer := watching([]byte("k"), nil, 0)
 		answer.Call.Out.Bulk(make([]byte, size))
-		(&Node{transport: sent}).answerRemote(remoteOrigin{from: "a", id: id}, answer, replica.Done)
+		(&Node{transport: sent, budget: budget.New(0, nil)}).answerRemote(remoteOrigin{from: "a", id: id}, answer, replica.Done)
 		require.Equal(t, answer.Call.Out.Buf, sent.all[len(sent.all)-1].Reply)
 		require.Equal(t, announced, len(sent.all) == 2)
 		if announced {
