@@ -1,17 +1,20 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringkv/ringkv/internal/kv/rdb"
 	"github.com/ringkv/ringkv/internal/respcluster"
 	"github.com/ringkv/ringkv/internal/takeover"
 	"github.com/ringkv/ringkv/internal/target"
@@ -29,23 +32,29 @@ type importFlags struct {
 
 	// Of a server that runs:
 	follow, cutOver, scan bool
+	onlyNode              bool
 	hold                  time.Duration
 	authorities           string
 }
 
 // typesToSkip are what takeover.TypeOf returns.
-var typesToSkip = []string{"string", "hash", "list", "set", "zset", "stream", "module", "function", "script", "expiring-set", "path-hash"}
+var typesToSkip = []string{
+	"string", "hash", "list", "set", "zset", "stream", "module", "array", "function", "script", "expiring-set", "path-hash",
+}
+
+// unknownType matches what takeover.TypeOf returns for the types of newer servers.
+var unknownType = regexp.MustCompile(`^type-\d+$`)
 
 func newImportCommand(s *session) *cobra.Command {
 	f := new(importFlags)
 	cmd := &cobra.Command{
 		Use:   "import FILE|FOLDER|-|redis://HOST:PORT",
 		Short: "Bring in the keys of a Redis or Valkey server",
-		Long: `Bring in the keys of a Redis or Valkey server, from its dump.rdb, or from its append-only file or the folder of that. Files may be packed with gzip, zstd or bzip2.
+		Long: `Import the keys and function libraries of a Redis or Valkey server from its dump.rdb, or from its append-only file or the directory of that. A text file with one command per line works too. Files may be compressed with gzip, zstd or bzip2.
 
-Of a server that runs, redis://HOST:PORT, it takes the keys of one moment. With --follow it is a replica of the server and keeps the cluster like it, until Ctrl-C. With --cutover it then stops the writes there, compares keys, and says when to switch the clients.
+From a running server, redis://HOST:PORT, it copies a snapshot. If the server is a node of a Redis Cluster, it copies all primaries. With --follow it keeps copying changes, as a replica does, until Ctrl-C. With --cutover it then pauses writes there, compares keys, and says when to switch the clients.
 
-First it reads everything and tells what is there. If something does not fit into a cluster, such as a module's data, it writes nothing and says which flag leaves it out. Databases 0 to 15 keep their numbers.
+Everything arrives, or the command names what did not and fails. It reads the whole source first. If something does not fit, such as a module's data, it writes nothing and says which flag leaves it out. Databases 0 to 15 keep their numbers.
 
 Keys that the cluster has already stay as they are, unless you add --replace. If the command is interrupted, run it again.`,
 		Example: `  kvctl import dump.rdb --dry-run
@@ -66,12 +75,13 @@ Keys that the cluster has already stay as they are, unless you add --replace. If
 	flags.BoolVar(&f.replace, "replace", false, "write over keys that the cluster has already")
 	flags.StringArrayVar(&f.prefixes, "db", nil, "put the keys of a database into number 0, with this before their names, such as 1=shop: (or 1= for nothing)")
 	flags.IntSliceVar(&f.skipDBs, "skip-db", nil, "leave out these databases")
-	flags.StringSliceVar(&f.skipTypes, "skip-types", nil, "leave out what holds this: string, hash, list, set, zset, stream, module, function, script")
+	flags.StringSliceVar(&f.skipTypes, "skip-types", nil, "leave out what holds this: string, hash, list, set, zset, stream, module, array, function")
 	flags.BoolVar(&f.rules.SkipLong, "skip-long", false, "leave out keys with strings of more than 64 MiB")
 	flags.BoolVar(&f.follow, "follow", false, "of a server: go on with what changes there")
 	flags.BoolVar(&f.cutOver, "cutover", false, "of a server: follow it, and when nothing is left to copy, stop its writes and say so")
 	durationVar(flags, &f.hold, "hold", 30*time.Second, "how long --cutover stops the writes there")
 	flags.BoolVar(&f.scan, "scan", false, "of a server that lets nobody follow it: read key by key, which is no exact copy")
+	flags.BoolVar(&f.onlyNode, "only-node", false, "of a Redis Cluster: import only this node's slots, not those of all primaries")
 	flags.StringVar(&f.authorities, "cacert", "", "file with certificates to trust, for rediss://HOST:PORT")
 	cmd.MarkFlagsMutuallyExclusive("scan", "follow")
 	cmd.MarkFlagsMutuallyExclusive("scan", "cutover")
@@ -93,10 +103,13 @@ func (f *importFlags) parse() error {
 		f.rules.SkipDatabases[db] = true
 	}
 	for _, name := range f.skipTypes {
-		if !slices.Contains(typesToSkip, name) {
+		if !slices.Contains(typesToSkip, name) && !unknownType.MatchString(name) {
 			return usageError{fmt.Errorf("--skip-types %q: want %s", name, strings.Join(typesToSkip, ", "))}
 		}
 		f.rules.SkipTypes[name] = true
+	}
+	if f.cutOver && f.hold < time.Millisecond {
+		return usageError{errors.New("--hold: want the time that you need to switch the clients, such as 30s")}
 	}
 	return nil
 }
@@ -113,8 +126,8 @@ func (f *importFlags) open(cmd *cobra.Command, s *session, from string) error {
 	if strings.Contains(from, "://") {
 		return f.runServer(cmd, s, from)
 	}
-	if f.follow || f.cutOver || f.scan {
-		return usageError{errors.New("--follow, --cutover and --scan are for servers: redis://HOST:PORT")}
+	if f.follow || f.cutOver || f.scan || f.onlyNode {
+		return usageError{errors.New("--follow, --cutover, --scan and --only-node are for servers: redis://HOST:PORT")}
 	}
 	var size received
 	done := showProgress(cmd.ErrOrStderr(), func() string { return "reading " + from + ": " + units.Bytes(uint64(size.Load())) })
@@ -129,8 +142,14 @@ func (f *importFlags) open(cmd *cobra.Command, s *session, from string) error {
 // transfer looks at a source and, if all fits, writes it into the cluster.
 func (f *importFlags) transfer(cmd *cobra.Command, s *session, from string, source takeover.Source) error {
 	found, err := f.check(cmd, from, source)
-	if err != nil || f.dryRun || found.Taken == 0 {
+	if err != nil {
 		return err
+	}
+	if f.dryRun || found.Taken+found.Libraries == 0 {
+		if found.Unreadable.Count > 0 {
+			return errReported
+		}
+		return nil
 	}
 	options, err := s.clusterOptions(cmd.Context())
 	if err != nil {
@@ -143,7 +162,7 @@ func (f *importFlags) transfer(cmd *cobra.Command, s *session, from string, sour
 	if err := loader.Open(cmd.Context(), options); err != nil {
 		return err
 	}
-	return errors.Join(f.load(cmd, loader, source, found), loader.Close())
+	return cmp.Or(f.load(cmd, loader, source, found), loader.Close())
 }
 
 // check tells what a source has. It is an error if something does not fit.
@@ -152,6 +171,9 @@ func (f *importFlags) check(cmd *cobra.Command, from string, source takeover.Sou
 	done := showProgress(cmd.ErrOrStderr(), byteProgress("looking through "+from, source))
 	found, err := takeover.Check(cmd.Context(), source, &f.rules)
 	done()
+	if errors.Is(err, rdb.ErrUnknownType) {
+		return nil, fmt.Errorf("%w. With --scan, a running server's other keys can be imported", err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -202,6 +224,9 @@ func tellFindings(out io.Writer, source takeover.Source, f *takeover.Findings) {
 	}
 	_ = t.print(out, columnsOf(out)) // what follows fails as well
 	fmt.Fprintf(out, "%s, %s, can be taken over", units.Plural(f.Taken, "key"), units.Bytes(uint64(f.Bytes)))
+	if f.Libraries > 0 {
+		fmt.Fprintf(out, ", and %s", countLibraries(f.Libraries))
+	}
 	if f.Expired > 0 {
 		fmt.Fprintf(out, "; %s expired already", units.Count(f.Expired))
 	}
@@ -212,20 +237,34 @@ func tellFindings(out io.Writer, source takeover.Source, f *takeover.Findings) {
 	for _, remark := range source.Remarks() {
 		fmt.Fprintln(out, remark)
 	}
-	if f.Unreadable.Count > 0 {
-		fmt.Fprintf(out, "Empty or damaged, and left out as Redis does: %s.\n", &f.Unreadable)
+	if f.Empty.Count > 0 {
+		fmt.Fprintf(out, "Empty, and left out as Redis does: %s.\n", &f.Empty)
 	}
+	if f.Unreadable.Count > 0 {
+		fmt.Fprintf(out, "Damaged, and cannot be imported: %s.\n", &f.Unreadable)
+	}
+}
+
+func countLibraries(n int64) string {
+	if n == 1 {
+		return "1 function library"
+	}
+	return units.Count(n) + " function libraries"
 }
 
 func tellLoaded(out io.Writer, l *takeover.Loader, took time.Duration) {
 	written, kept, refused := l.Written.Load(), l.Kept.Load(), l.Refused()
 	fmt.Fprintf(out, "%s written in %s (%s a second).\n", units.Plural(written, "key"), units.Duration(took),
 		units.Count(int64(float64(written+kept)/max(took.Seconds(), 0.001))))
-	if kept > 0 {
+	if n := len(l.Libraries()); n > 0 {
+		fmt.Fprintf(out, "%s loaded.\n", countLibraries(int64(n)))
+	}
+	if names := l.KeptKeys(); kept > 0 {
 		fmt.Fprintf(out, "%s the cluster already had stay as they were: --replace writes over them.\n", units.Plural(kept, "key"))
+		fmt.Fprintf(out, "Kept %s.\n", &names)
 	}
 	if refused.Count > 0 {
-		fmt.Fprintf(out, "The cluster refused %s.\n", &refused)
+		fmt.Fprintf(out, "Not imported: %s.\n", &refused)
 	}
 }
 

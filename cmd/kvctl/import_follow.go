@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringkv/ringkv/internal/respcluster"
 	"github.com/ringkv/ringkv/internal/takeover"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -20,6 +22,8 @@ const (
 	followSay = 10 * time.Second
 	// nearEnough is how far behind the cluster may be when the server's writes are stopped.
 	nearEnough = time.Second
+	// catchUpRounds is after how many rounds a lag that fits into the pause is enough. A large key that keeps changing prevents less.
+	catchUpRounds = 5
 )
 
 // received counts the bytes of a file that a server sends.
@@ -37,7 +41,15 @@ func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) err
 	if err != nil {
 		return usageError{err}
 	}
+	origin.OnlyNode = f.onlyNode
 	ctx := cmd.Context()
+	remarks, err := origin.Inspect(ctx, f.cutOver)
+	if err != nil {
+		return err
+	}
+	for _, remark := range remarks {
+		fmt.Fprintln(cmd.OutOrStdout(), remark)
+	}
 	if f.scan {
 		return f.transfer(cmd, s, origin.String(), takeover.Scan(ctx, origin))
 	}
@@ -45,7 +57,7 @@ func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) err
 	done := showProgress(cmd.ErrOrStderr(), func() string {
 		return "receiving the keys of " + origin.String() + ": " + units.Bytes(uint64(size.Load()))
 	})
-	if !f.follow && !f.cutOver {
+	if f.dryRun || !f.follow && !f.cutOver {
 		source, err := takeover.Download(ctx, origin, &size)
 		if done(); err != nil {
 			return err
@@ -64,32 +76,47 @@ func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) err
 		return err
 	}
 	defer follower.Close()
-	if source != nil {
-		defer source.Close()
-		found, err := f.check(cmd, origin.String(), source)
-		if err == nil {
-			err = s.mayNumber(ctx, found)
-		}
-		if err == nil {
-			err = f.load(cmd, loader, source, found)
-		}
-		if err != nil {
-			return err
-		}
-	} else {
+	if source == nil {
 		fmt.Fprintf(cmd.OutOrStdout(), "Going on where the last run ended.\n")
-	}
-	if err := f.keepUp(cmd, origin.String(), follower, loader); err != nil || !f.cutOver {
+	} else if err := cmp.Or(f.loadSnapshot(cmd, s, origin.String(), loader, source), source.Close()); err != nil {
 		return err
 	}
-	began := time.Now()
-	compared, err := follower.CutOver(ctx, f.hold, options)
-	if err != nil {
-		return fmt.Errorf("%w. %s takes writes again, nothing is lost", err, origin)
+	if err := f.keepUp(cmd, origin.String(), follower); err != nil || !f.cutOver {
+		return err
 	}
-	left := f.hold - time.Since(began)
-	fmt.Fprintf(cmd.OutOrStdout(), "Switch your clients now: %s takes no writes for another %s.\nAll is copied; %s compared, all equal.\n",
-		origin, units.Duration(left.Truncate(time.Second)), units.Plural(int64(compared), "key"))
+	return f.switchClients(cmd, origin.String(), follower, options)
+}
+
+// loadSnapshot checks and writes the snapshot with which following starts.
+func (f *importFlags) loadSnapshot(cmd *cobra.Command, s *session, from string, loader *takeover.Loader, source takeover.Source) error {
+	found, err := f.check(cmd, from, source)
+	if err != nil {
+		return err
+	}
+	if err := s.mayNumber(cmd.Context(), found); err != nil {
+		return err
+	}
+	return f.load(cmd, loader, source, found)
+}
+
+// switchClients makes the cutover and tells its result.
+func (f *importFlags) switchClients(cmd *cobra.Command, from string, follower *takeover.Follower, options respcluster.Options) error {
+	began := time.Now()
+	compared, err := follower.CutOver(cmd.Context(), f.hold, options)
+	if err != nil {
+		return fmt.Errorf("%w. Do not switch the clients: %s takes writes again, nothing is lost", err, from)
+	}
+	left := max(f.hold-time.Since(began), 0)
+	if left > time.Second {
+		left = left.Truncate(time.Second)
+	}
+	if servers := follower.Servers(); len(servers) > 1 {
+		from = "the Redis Cluster of " + from
+	}
+	out := cmd.OutOrStdout()
+	fmt.Fprintf(out, "Switch your clients now: %s takes no writes for another %s.\nAll is copied; %s compared, all equal.\n",
+		from, units.Duration(left), units.Plural(int64(compared), "key"))
+	fmt.Fprintf(out, "To refuse writes for good, send CONFIG SET min-replicas-to-write 1000 to %s.\n", strings.Join(follower.Servers(), ", "))
 	return nil
 }
 
@@ -116,27 +143,23 @@ func (f *importFlags) mayBegin(cmd *cobra.Command, s *session, from string) erro
 }
 
 // keepUp copies what changes, until the command is stopped or, for a cut-over, there is hardly anything left.
-func (f *importFlags) keepUp(cmd *cobra.Command, from string, follower *takeover.Follower, loader *takeover.Loader) error {
+func (f *importFlags) keepUp(cmd *cobra.Command, from string, follower *takeover.Follower) error {
 	ctx, out := cmd.Context(), cmd.OutOrStdout()
 	fmt.Fprintf(out, "Following %s. Ctrl-C ends it, and the same command goes on there.\n", from)
 	var behind, copied atomic.Int64
 	status := func() string {
-		text := fmt.Sprintf("%s behind, %s copied", units.Duration(time.Duration(behind.Load())), units.Plural(copied.Load(), "change"))
-		if n := loader.Misfits.Load(); n > 0 {
-			text += fmt.Sprintf(", %s did not fit", units.Count(n))
-		}
-		return text
+		return fmt.Sprintf("%s behind, %s copied", units.Duration(time.Duration(behind.Load())), units.Plural(copied.Load(), "change"))
 	}
 	done := showProgress(cmd.ErrOrStderr(), status)
 	defer done()
-	for said := time.Now(); ; {
+	for round, said := 0, time.Now(); ; round++ {
 		lag, keys, err := follower.Copy(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return errors.New("stopped: run it again to go on")
 		case err != nil:
 			return err
-		case f.cutOver && lag < nearEnough:
+		case f.cutOver && (lag < nearEnough || round >= catchUpRounds && lag < f.hold/3):
 			return nil
 		}
 		behind.Store(int64(lag))

@@ -14,12 +14,16 @@ func TestAnImportTellsWhatIsWrongBeforeItLooksForACluster(t *testing.T) {
 	dir := t.TempDir()
 	empty := filepath.Join(dir, "empty")
 	require.NoError(t, os.WriteFile(empty, nil, 0o600))
+	module, damaged := filepath.Join(dir, "module"), filepath.Join(dir, "damaged")
+	require.NoError(t, os.WriteFile(module, []byte("SET a 1\nJSON.SET doc . 1\n"), 0o600))
+	require.NoError(t, os.WriteFile(damaged, []byte("REDIS0004\x0b\x01k\x03bad\xff"), 0o600))
 	for _, test := range []struct {
 		args []string
 		code int
 		want string
 	}{
-		{[]string{fileOfRedis}, exitFailed, "something does not fit"},
+		{[]string{module}, exitFailed, "something does not fit"},
+		{[]string{damaged, "--dry-run"}, exitFailed, errReported.Error()},
 		{[]string{fileOfRedis, "--db", "one=x"}, exitUsage, "want the number of a database and a prefix"},
 		{[]string{fileOfRedis, "--skip-types", "streams"}, exitUsage, "want string, hash"},
 		{[]string{fileOfRedis, "--follow"}, exitUsage, "are for servers: redis://HOST:PORT"},

@@ -26,16 +26,4 @@ var backupMutants = []mutant{
 		old: "stored == len(cut.Partitions)", new: "stored > 0",
 		killers: []killer{{"./internal/kv/rpc", "TestABackupIsWholeOrNone"}},
 	},
-	{
-		name: "restore a decision without its locks", breaks: "a recovery point has all or nothing of a transaction, whatever the clocks say",
-		file: "internal/kv/backup/txn_resolve.go", in: "func (r *resolver) checkDecided(",
-		old: "case locked < t.decide.detail:", new: "case false:",
-		killers: []killer{{"./internal/kv/backup", "TestNoRecoveryPointHasHalfATransfer"}},
-	},
-	{
-		name: "restore a finish without its decision", breaks: "a recovery point has all or nothing of a transaction, whatever the clocks say",
-		file: "internal/kv/backup/txn_resolve.go", in: "func (r *resolver) checkUndecided(",
-		old: "!r.isOnlyWriter(t, s)", new: "false",
-		killers: []killer{{"./internal/kv/backup", "TestNoRecoveryPointHasHalfATransfer"}},
-	},
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/store"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -23,13 +24,20 @@ type Findings struct {
 	Taken, Bytes int64
 	// Skipped and Expired are left out.
 	Skipped, Expired int64
-	// Unreadable are empty or make no sense. Redis leaves them out as well.
+	// Libraries is the number of function libraries that go into the cluster.
+	Libraries int64
+	// Empty are collections without elements, which Redis skips too.
+	Empty Sample
+	// Unreadable are damaged. The other keys can still be imported.
 	Unreadable Sample
 	// What does not fit: types that a cluster does not have, by name, databases that it does not have and no prefix was
 	// given for, and what is too long.
 	Foreign  map[string]*Sample
 	Homeless map[int]*Sample
 	TooLong  Sample
+
+	other   []string // misfits of other kinds
+	damaged bool     // an earlier part of the current key is
 }
 
 // Sample is a number of things, with the names of a few.
@@ -38,7 +46,7 @@ type Sample struct {
 	Names []string
 }
 
-const mostNames = 3
+const mostNames = 10
 
 func (s *Sample) add(name func() string) {
 	if s.Count++; len(s.Names) < mostNames {
@@ -55,57 +63,102 @@ func (s *Sample) String() string {
 	return units.Plural(s.Count, "key") + ": " + names
 }
 
+func sampleIn[K comparable](samples map[K]*Sample, key K) *Sample {
+	if samples[key] == nil {
+		samples[key] = new(Sample)
+	}
+	return samples[key]
+}
+
+// incomplete is a source that can know of data which it cannot deliver as entries.
+type incomplete interface {
+	// misfits names that data, after Each has returned.
+	misfits(r *Rules) []string
+}
+
+func misfitsOf(s Source, r *Rules) []string {
+	if s, ok := s.(incomplete); ok {
+		return s.misfits(r)
+	}
+	return nil
+}
+
 // Check looks at everything that a source has.
 func Check(ctx context.Context, s Source, r *Rules) (*Findings, error) {
 	now := time.Now()
 	f := &Findings{Types: map[string]int64{}, Foreign: map[string]*Sample{}, Homeless: map[int]*Sample{}}
-	inside := false // of a key that came in parts
+	functions := newScratch()
 	err := s.Each(func(e *rdb.Entry) error {
-		if !inside {
+		if !e.More {
 			f.Types[TypeOf(e)]++
 		}
 		v := r.judge(e, now)
-		f.note(e, v, inside)
+		if v == taken && e.Foreign == rdb.Function {
+			f.noteLibrary(e, functions)
+			return ctx.Err()
+		}
+		f.note(e, v, e.More)
 		f.Numbered = f.Numbered || v == taken && !r.isInFirst(e.DB)
-		inside = e.More
 		return ctx.Err()
 	})
+	if err == nil {
+		f.other = append(f.other, misfitsOf(s, r)...)
+	}
 	return f, err
 }
 
-func (f *Findings) note(e *rdb.Entry, v verdict, goesOn bool) {
+// noteLibrary compiles a library as the cluster will.
+func (f *Findings) noteLibrary(e *rdb.Entry, functions *scratch) {
+	load := words("FUNCTION", "LOAD", e.Code)
+	if _, err := functions.function(load); err != nil {
+		f.other = append(f.other, fmt.Sprintf("%s fails in %s. Leave out with --skip-types function", Describe(e), describeFailure(load, err)))
+		return
+	}
+	f.Libraries++
+}
+
+const damaged = "the value is damaged"
+
+// isSound reports whether an entry's value can be decoded.
+func isSound(e *rdb.Entry) bool {
+	if e.Kind == store.Stream {
+		_, ok := rdb.DecodeStream(e.Type, e.Value)
+		return ok
+	}
+	return rdb.ReadValue(e.Type, e.Value, func(rdb.Element) {})
+}
+
+// note counts a key at its last part, since any part can turn out to be too long or damaged.
+func (f *Findings) note(e *rdb.Entry, v verdict, more bool) {
 	if v == taken {
 		f.Bytes += int64(len(e.Value))
-		if !rdb.ReadValue(e.Type, e.Value, func(rdb.Element) {}) {
-			f.Unreadable.add(func() string { return Describe(e) })
-			return
-		}
+		f.damaged = f.damaged || !isSound(e)
 	}
-	if goesOn && v != tooLong {
-		return // it was counted
+	if more {
+		return
 	}
 	name := func() string { return Describe(e) }
 	switch v {
 	case taken:
-		f.Taken++
+		if f.damaged {
+			f.Unreadable.add(name)
+		} else {
+			f.Taken++
+		}
 	case skipped:
 		f.Skipped++
 	case expired:
 		f.Expired++
+	case empty:
+		f.Empty.add(name)
 	case tooLong:
 		f.TooLong.add(name)
 	case foreign:
-		what := strings.TrimSpace(e.Foreign + " " + e.Which)
-		if f.Foreign[what] == nil {
-			f.Foreign[what] = new(Sample)
-		}
-		f.Foreign[what].add(name)
+		sampleIn(f.Foreign, strings.TrimSpace(e.Foreign+" "+e.Which)).add(name)
 	case homeless:
-		if f.Homeless[e.DB] == nil {
-			f.Homeless[e.DB] = new(Sample)
-		}
-		f.Homeless[e.DB].add(name)
+		sampleIn(f.Homeless, e.DB).add(name)
 	}
+	f.damaged = false
 }
 
 // Misfits say what does not fit, and what to do about it. Without any, all can be taken over.
@@ -122,5 +175,5 @@ func (f *Findings) Misfits() []string {
 	if f.TooLong.Count > 0 {
 		all = append(all, fmt.Sprintf("strings of more than %s in %s. Leave out with --skip-long", units.Bytes(MaxBytes), &f.TooLong))
 	}
-	return all
+	return append(all, f.other...)
 }

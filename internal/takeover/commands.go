@@ -25,7 +25,7 @@ func (r *commandReader) next() ([][]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		if first[0] != '#' { // else a note, such as the time
+		if first[0] != '#' && first[0] != '\r' && first[0] != '\n' { // else an annotation, such as the time, or a blank line
 			break
 		}
 		if _, err := r.in.ReadSlice('\n'); err != nil {

@@ -4,155 +4,118 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/fnv"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/rdb"
-	"github.com/ringkv/ringkv/internal/kv/store"
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/internal/respcluster"
 )
 
-const (
-	// compareKeys is how many keys are compared before clients are switched.
-	compareKeys = 10_000
-	// catchUpTime is how long the last changes may take.
-	catchUpTime = 5 * time.Second
-)
+// pollEvery is how often the replication offset is checked while the last changes are read.
+const pollEvery = 10 * time.Millisecond
 
-// errDone ends a scan.
+// errDone ends an iteration early.
 var errDone = errors.New("that is enough")
 
-// CutOver stops the writes at the server for some time, copies what is left, and compares keys. It returns
-// how many. After an error the server takes writes again.
+// CutOver pauses the writes at all servers for hold, copies what is left, and compares keys. It returns how many. It succeeds
+// only if the servers are still paused and nothing has changed meanwhile. After an error they take writes again.
 func (f *Follower) CutOver(ctx context.Context, hold time.Duration, cluster respcluster.Options) (compared int, err error) {
-	_, err = f.reader.conn.Do(ctx, "CLIENT", "PAUSE", strconv.FormatInt(hold.Milliseconds(), 10), "WRITE")
-	if err != nil {
-		return 0, fmt.Errorf("%s cannot stop writes (Redis 6.2 and later can): stop its clients, and switch them when nothing is left to copy: %w", f.origin, err)
-	}
-	defer func() {
-		if err != nil {
-			_, _ = f.reader.conn.Do(context.WithoutCancel(ctx), "CLIENT", "UNPAUSE") // else the time ends it
-		}
-	}()
-	if err := f.catchUp(ctx); err != nil {
+	if err := f.checkServers(ctx); err != nil {
 		return 0, err
 	}
-	return f.compare(ctx, cluster)
+	end := time.Now().Add(hold)
+	defer func() {
+		if err == nil {
+			return
+		}
+		if ctx.Err() == nil && !time.Now().Before(end) {
+			err = fmt.Errorf("the pause of %v ended before the cutover was complete (%w): run it again with a longer --hold", hold, err)
+		}
+		_ = f.onAll(context.WithoutCancel(ctx), "CLIENT", "UNPAUSE") // otherwise the pause ends by itself
+	}()
+	if err := f.onAll(ctx, "CLIENT", "PAUSE", strconv.FormatInt(hold.Milliseconds(), 10), "WRITE"); err != nil {
+		return 0, fmt.Errorf("cannot pause writes (Redis 6.2 and later can): stop the clients, and switch them when nothing is left to copy: %w", err)
+	}
+	paused, cancel := context.WithDeadline(ctx, end)
+	defer cancel()
+	if _, err := f.catchUp(paused); err != nil {
+		return 0, err
+	}
+	if err := f.copyLibraries(paused, true); err != nil {
+		return 0, err
+	}
+	if compared, err = f.compare(paused, cluster, end); err != nil {
+		return compared, err
+	}
+	changed, err := f.catchUp(paused)
+	if err == nil && changed > 0 {
+		err = errors.New("the source was written to during the pause")
+	}
+	if err == nil {
+		err = f.checkServers(paused)
+	}
+	if err == nil && !time.Now().Before(end) {
+		err = context.DeadlineExceeded
+	}
+	return compared, err
 }
 
-// catchUp copies all that the server has said until now.
-func (f *Follower) catchUp(ctx context.Context) error {
-	reply, err := f.reader.conn.Do(ctx, "INFO", "replication")
+// checkServers fails unless the servers that are followed are the ones that take writes now.
+func (f *Follower) checkServers(ctx context.Context) error {
+	t, err := f.origin.topology(ctx)
 	if err != nil {
 		return err
 	}
-	_, text, _ := strings.Cut(string(reply.Text), "master_repl_offset:")
-	text, _, _ = strings.Cut(text, "\r\n")
-	until := parse([]byte(text))
-	for began := time.Now(); ; {
-		f.stream.mu.Lock()
-		there := f.stream.at.Offset >= until
-		f.stream.mu.Unlock()
-		if _, _, err := f.Copy(ctx); err != nil {
+	if !slices.Equal(t.addresses(), f.Servers()) {
+		return fmt.Errorf("the primaries of the Redis Cluster are now %s: run the command again", strings.Join(t.addresses(), ", "))
+	}
+	return inParallel(ctx, len(f.servers), func(ctx context.Context, i int) error {
+		info, err := f.servers[i].origin.info(ctx)
+		if err != nil {
 			return err
 		}
-		if there {
-			return nil
-		}
-		if time.Since(began) > catchUpTime {
-			return fmt.Errorf("%s still had changes after %v: try again when it has less to do", f.origin, catchUpTime)
-		}
-		time.Sleep(copyEvery / 10)
-	}
+		return f.servers[i].origin.checkPrimary(info)
+	})
 }
 
-// compare compares keys of the server with those of the cluster.
-func (f *Follower) compare(ctx context.Context, cluster respcluster.Options) (int, error) {
-	var mu sync.Mutex
-	want := map[string]sight{}
-	var differ Sample
-	w, err := NewWriter(ctx, cluster, func(key []byte, reply *respclient.Reply) {
-		var got rdb.Entry
-		if !reply.Null && reply.Err() == nil {
-			got.TakePayload(reply.Text)
+// onAll sends a command to every server, whatever the others answer.
+func (f *Follower) onAll(ctx context.Context, words ...string) error {
+	errs := make([]error, len(f.servers))
+	_ = inParallel(ctx, len(f.servers), func(ctx context.Context, i int) error { // the calls return no errors
+		server := f.servers[i].origin
+		if err := server.with(ctx, func(ctx context.Context, conn *respclient.Conn) error {
+			_, err := conn.Do(ctx, words...)
+			return err
+		}); err != nil {
+			errs[i] = fmt.Errorf("%s: %w", server, err)
 		}
-		mu.Lock()
-		defer mu.Unlock()
-		seen := want[string(key)]
-		if (!got.Exists() || fingerprint(&got) != seen.value) && !seen.isOver() {
-			differ.add(func() string { return described(key) })
-		}
+		return nil
 	})
-	if err != nil {
-		return 0, err
-	}
-	databases, err := f.reader.databases(ctx)
-	if err != nil {
-		return 0, err
-	}
-	compared := 0
-	for _, db := range slices.Sorted(maps.Keys(databases)) {
-		err := f.reader.scan(ctx, db, func(keys [][]byte) error {
-			return f.reader.fetch(ctx, db, keys, func(e *rdb.Entry) error {
-				if !e.Exists() || f.Loader.Rules.judge(e, time.Now()) != taken {
-					return nil
-				}
-				if compared++; compared > compareKeys {
-					return errDone
-				}
-				name := f.Loader.Rules.appendName(nil, e)
-				mu.Lock()
-				want[string(name)] = sight{fingerprint(e), e.ExpireAt}
-				mu.Unlock()
-				return w.Write(name, func(dst []byte) []byte { return respclient.AppendCommand(dst, words("DUMP", name)...) })
-			})
-		})
-		if errors.Is(err, errDone) {
-			compared = compareKeys
-			break
-		}
+	return errors.Join(errs...)
+}
+
+// catchUp copies everything that the servers have executed so far, and returns the number of changes.
+func (f *Follower) catchUp(ctx context.Context) (changed int, err error) {
+	for _, s := range f.servers {
+		info, err := s.origin.info(ctx)
 		if err != nil {
-			return 0, errors.Join(err, w.Close())
+			return 0, err
+		}
+		for until := parse([]byte(info["master_repl_offset"])); ; {
+			at, err := s.position()
+			if err != nil {
+				return 0, s.explain(err)
+			}
+			if at.ID == info["master_replid"] && at.Offset >= until { // offsets of different histories cannot be compared
+				break
+			}
+			if !sleep(ctx, pollEvery) {
+				return 0, fmt.Errorf("wait for the last changes of %s: %w", s.origin, ctx.Err())
+			}
 		}
 	}
-	if err := w.Close(); err != nil {
-		return 0, err
-	}
-	if differ.Count > 0 {
-		return compared, fmt.Errorf("the cluster has something else in %s", &differ)
-	}
-	return compared, nil
-}
-
-// sight is what a key was.
-type sight struct {
-	value    uint64 // its fingerprint
-	expireAt int64
-}
-
-// isOver tells whether the key has expired since, or is about to: clocks differ.
-func (s sight) isOver() bool {
-	return s.expireAt != 0 && s.expireAt < time.Now().Add(time.Second).UnixMilli()
-}
-
-// fingerprint is equal for equal values, however they are packed.
-func fingerprint(e *rdb.Entry) (sum uint64) {
-	place := uint64(0)
-	rdb.ReadValue(e.Type, e.Value, func(x rdb.Element) {
-		h := fnv.New64a()
-		fmt.Fprintf(h, "%d %d %g %d %d ", e.Kind, len(x.Name), x.Score, x.ExpireAt, place)
-		h.Write(x.Name)
-		h.Write(x.Value)
-		sum += h.Sum64()
-		if e.Kind == store.List {
-			place++
-		}
-	})
-	return sum
+	_, changed, err = f.Copy(ctx)
+	return changed, err
 }

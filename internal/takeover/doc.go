@@ -1,9 +1,8 @@
-// Package takeover brings the keys of Redis and Valkey servers into a cluster: from their files, or
-// from a server that runs.
+// Package takeover imports the data of Redis and Valkey servers into a cluster, from their files or while they run.
 //
-//	Source -> Check: what is there, and what of it does not fit
-//	       -> Load -> Writer: to the leader of each key, many at a time
+//	Source -> Check: what it holds, and what cannot be imported
+//	       -> Loader -> Writer: to the leader of each key, in batches
 //
-// A source is read twice, so that people hear of what does not fit before anything is written. All that
-// is written can be written again: whoever was interrupted begins anew.
+// Everything arrives, or the caller learns what did not. A source is read twice, so that problems are reported before
+// anything is written. Every write can be repeated, so an interrupted import is simply run again.
 package takeover

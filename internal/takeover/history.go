@@ -6,11 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/rdb"
-	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // history is append-only files: mostly a snapshot, and the commands since. Keys of the snapshot that no
@@ -54,35 +52,45 @@ func (h *history) Each(f func(*rdb.Entry) error) error {
 }
 
 func (h *history) isTouched(e *rdb.Entry) bool {
-	return e.Foreign != "function" && (h.all || h.touched[place{e.DB, string(e.Key)}])
+	return e.Foreign == rdb.Function || h.all || h.touched[place{e.DB, string(e.Key)}]
 }
+
+func (h *history) misfits(r *Rules) []string { return h.done.misfits(r) }
 
 // replay executes the commands on what they are about.
 func (h *history) replay() error {
 	h.touched = map[place]bool{}
 	db := 0
 	err := h.walk(nil, func(args [][]byte) {
-		keys, all := touched(args, &db, true)
-		h.all = h.all || all
-		for _, key := range keys {
+		e := effectOf(args, &db)
+		h.all = h.all || e.allDatabases || len(e.databases) > 0 || e.undeclared
+		if e.unknown && len(args) > 1 {
+			e.written = []place{{db, string(args[1])}}
+		}
+		for _, key := range slices.Concat(e.written, e.read) {
 			h.touched[key] = true
 		}
 	})
 	if err != nil {
 		return err
 	}
-	h.remarks = nil // they are made again
-	done := newReplay()
-	elements := int64(0)
+	done := newReplay(false)
 	err = h.walk(func(e *rdb.Entry) error {
 		if h.isTouched(e) {
-			done.add(e, &elements)
+			done.add(e)
 		}
 		return nil
-	}, done.run)
-	h.done = done
-	h.remarks = append(h.remarks, done.remarks()...)
+	}, func(args [][]byte) { _ = done.run(args) }) // misfits reports what failed
+	if h.done = done; done.multi && len(h.remarks) == 0 {
+		h.remark("The log ends inside a transaction, which is left out, as Redis does.")
+	}
 	return err
+}
+
+func (h *history) remark(text string) {
+	if !slices.Contains(h.remarks, text) {
+		h.remarks = append(h.remarks, text)
+	}
 }
 
 // walk reads all files. Without a function for entries snapshots are only passed over.
@@ -90,7 +98,7 @@ func (h *history) walk(entry func(*rdb.Entry) error, command func(args [][]byte)
 	for i, path := range h.parts {
 		if err := h.walkPart(path, entry, command); err != nil {
 			if errors.Is(err, errCut) && i == len(h.parts)-1 {
-				h.remarks = []string{path + " ends in the middle of a command, which is left out, as Redis does."}
+				h.remark(path + " ends in the middle of a command, which is left out, as Redis does.")
 				return nil
 			}
 			return fmt.Errorf("%s: %w", path, err)
@@ -141,58 +149,4 @@ func (h *history) walkPart(path string, entry func(*rdb.Entry) error, command fu
 // isSnapshot tells whether a file begins as a snapshot does.
 func isSnapshot(head []byte) bool {
 	return bytes.HasPrefix(head, []byte("REDIS")) || bytes.HasPrefix(head, []byte("VALKE"))
-}
-
-// each calls f for all keys that came out.
-func (p *replay) each(f func(*rdb.Entry) error) error {
-	for _, db := range slices.Sorted(maps.Keys(p.stores)) {
-		err := eachOf(p.stores[db].Store, func(e *rdb.Entry) error {
-			e.DB = db
-			if p.foreign[place{db, string(e.Key)}] != "" {
-				return nil
-			}
-			return f(e)
-		})
-		if err != nil {
-			return err
-		}
-	}
-	for at, kind := range p.foreign {
-		if err := f(&rdb.Entry{DB: at.db, Key: []byte(at.key), Foreign: kind}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// eachOf calls f for the keys of a store, in parts as a file has them.
-func eachOf(st *store.Store, f func(*rdb.Entry) error) error {
-	snapshot := st.Snapshot()
-	defer snapshot.Release()
-	state, toState := io.Pipe()
-	file, toFile := io.Pipe()
-	written := make(chan struct{})
-	go func() {
-		_, err := snapshot.WriteTo(toState)
-		_ = toState.CloseWithError(err) // never fails
-	}()
-	go func() {
-		defer close(written)
-		w := rdb.NewWriter(toFile)
-		err := store.EachRecord(state, w.Add)
-		if err == nil {
-			err = w.Close()
-		}
-		_ = state.CloseWithError(err) // never fails, as the next
-		_ = toFile.CloseWithError(err)
-	}()
-	defer func() {
-		file.Close()
-		<-written
-	}()
-	entries, err := rdb.NewFile(file)
-	if err != nil {
-		return err
-	}
-	return eachEntry(entries, f)
 }

@@ -1,11 +1,12 @@
 package takeover
 
 import (
+	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,20 +25,21 @@ type Loader struct {
 
 	// Written is how many keys were, and Kept how many stayed.
 	Written, Kept atomic.Int64
-	// Misfits is how often a key changed into something that does not fit, while a server is followed.
-	Misfits atomic.Int64
-	// Refused are keys that the cluster did not take, with its reasons.
-	refused struct {
-		sync.Mutex
-		Sample
-	}
 
-	writer *Writer
-	large  *largeKey // that is being written; nil: none
-	name   []byte
+	mu sync.Mutex
+	// refused are keys that did not arrive, with the reasons, and kept those that the cluster already had.
+	refused, kept Sample
+	// doubtful are keys that existed when their write was retried: the first attempt may have created them.
+	doubtful []doubtfulKey
+
+	writer    *Writer
+	large     *largeKey // that is being written; nil: none
+	dropping  bool      // the remaining parts of the current key are ignored
+	libraries map[string]bool
+	name      []byte
 }
 
-// longestRestore is how long a collection may be that one command makes. A stream always comes as a whole.
+// longestRestore is the size up to which a collection is written with one RESTORE.
 const longestRestore = 4 << 20
 
 // mostRefused is how many keys may be refused before it is given up.
@@ -45,43 +47,95 @@ const mostRefused = 100
 
 // Open connects to the cluster.
 func (l *Loader) Open(ctx context.Context, o respcluster.Options) (err error) {
-	l.writer, err = NewWriter(ctx, o, l.answer)
+	if l.writer, err = NewWriter(ctx, o, l.answer); err == nil {
+		l.writer.resent, l.libraries = l.answerResent, map[string]bool{}
+	}
 	return err
 }
 
 // Close waits until everything is written.
-func (l *Loader) Close() error { return l.writer.Close() }
+func (l *Loader) Close() error { return cmp.Or(l.Flush(), l.writer.Close()) }
 
-// Load writes everything that the rules take.
+// Flush waits until everything that was taken so far is written and counted.
+func (l *Loader) Flush() error {
+	if err := l.writer.Flush(); err != nil {
+		return err
+	}
+	return l.resolveDoubts()
+}
+
+// Load writes everything that the rules take. What does not fit is added to Refused.
 func (l *Loader) Load(s Source) error {
 	now := time.Now()
 	err := s.Each(func(e *rdb.Entry) error {
-		if l.Rules.judge(e, now) != taken {
-			return nil
+		v := l.Rules.judge(e, now)
+		if v == taken {
+			return l.Take(e)
 		}
-		return l.Take(e)
+		if v.isMisfit() && !e.More { // a running server can have changed since Check
+			l.refuse(Describe(e), v.advice(e))
+		}
+		return l.abandon(e)
 	})
 	if err != nil {
 		l.writer.Stop(err)
 	}
-	return l.writer.Flush()
+	return l.Flush()
 }
 
-// Refused returns the keys that the cluster did not take.
+// Refused returns the keys and libraries that did not arrive.
 func (l *Loader) Refused() Sample {
-	l.refused.Lock()
-	defer l.refused.Unlock()
-	return l.refused.Sample
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.refused
 }
 
-// Take writes a key, or a part of one.
+// KeptKeys returns the keys that were not written because the cluster already had them.
+func (l *Loader) KeptKeys() Sample {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.kept
+}
+
+func (l *Loader) refuse(name, reason string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.refused.add(func() string { return fmt.Sprintf("%s (%s)", name, reason) })
+	if l.refused.Count == mostRefused {
+		l.writer.Stop(fmt.Errorf("too many keys cannot be imported: %s", &l.refused))
+	}
+}
+
+func (l *Loader) keep(key []byte) {
+	l.Kept.Add(1)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.kept.add(func() string { return described(key) })
+}
+
+// Take writes a key, a part of one, or a function library. Large values are written in several commands under a temporary
+// name, and renamed when they are complete.
 func (l *Loader) Take(e *rdb.Entry) error {
+	if e.Foreign == rdb.Function {
+		return l.takeLibrary(e)
+	}
 	l.name = l.Rules.appendName(l.name[:0], e)
 	switch {
-	case l.large != nil || e.More || e.Kind != store.String && e.Kind != store.Stream && len(e.Value) > longestRestore:
-		return l.takePart(e)
+	case l.dropping:
+		return l.abandon(e)
 	case e.Kind == store.String:
 		return l.takeString(e)
+	case e.Kind == store.Stream:
+		s, ok := rdb.DecodeStream(e.Type, e.Value)
+		if !ok {
+			l.refuse(Describe(e), damaged)
+			return nil
+		}
+		if !fitsRestore(e, s) {
+			return l.takeLargeStream(s, e.ExpireAt)
+		}
+	case l.large != nil || e.More || len(e.Value) > longestRestore:
+		return l.takePart(e)
 	}
 	return l.writer.Write(l.name, func(dst []byte) []byte { return l.appendRestore(dst, e) })
 }
@@ -96,18 +150,13 @@ func (l *Loader) takeString(e *rdb.Entry) (err error) {
 		if e.ExpireAt != 0 {
 			set = append(set, []byte("PXAT"), strconv.AppendInt(nil, e.ExpireAt, 10))
 		}
-		if len(value.Name) <= batchBytes {
-			err = l.writer.Write(l.name, func(dst []byte) []byte { return respclient.AppendCommand(dst, set...) })
-			return
-		}
-		var reply *respclient.Reply
-		if reply, err = l.writer.Do(l.name, set); reply != nil { // alone, so that few long ones are in memory
-			l.answer(l.name, reply)
-			err = nil
+		err = l.writer.Write(l.name, func(dst []byte) []byte { return respclient.AppendCommand(dst, set...) })
+		if err == nil && len(value.Name) > longestRestore {
+			err = l.writer.Flush() // so that few long values are in memory
 		}
 	})
 	if !sound {
-		return nil // Check has told
+		l.refuse(Describe(e), damaged)
 	}
 	return err
 }
@@ -127,78 +176,61 @@ func (l *Loader) answer(key []byte, reply *respclient.Reply) {
 	switch err.Prefix() {
 	case "":
 		if reply.Null {
-			l.Kept.Add(1)
+			l.keep(key)
 		} else {
 			l.Written.Add(1)
 		}
 	case "BUSYKEY":
-		l.Kept.Add(1)
+		l.keep(key)
 	case "OOM", "DISKFULL", "NOPERM", "NOAUTH", "READONLY":
 		l.writer.Stop(fmt.Errorf("the cluster takes no more writes: %w", err))
 	default:
-		l.refused.Lock()
-		defer l.refused.Unlock()
-		l.refused.add(func() string { return fmt.Sprintf("%s (%v)", described(key), err) })
-		if l.refused.Count == mostRefused {
-			l.writer.Stop(fmt.Errorf("the cluster refuses too much: %s", &l.refused.Sample))
-		}
+		l.refuse(described(key), string(err))
 	}
 }
 
-// largeKey is a collection that comes in parts. It grows under another name, so that nobody sees half of
-// it, and what an interruption leaves behind expires.
-type largeKey struct {
-	name, aside []byte
-	elements    int64
+// doubtfulKey is a key with the fingerprint of the value that was sent for it.
+type doubtfulKey struct {
+	name []byte
+	sent uint64
 }
 
-func (l *Loader) takePart(e *rdb.Entry) (err error) {
-	defer func() {
-		if err != nil {
-			l.large = nil
-		}
-	}()
-	if l.large == nil {
-		l.large = &largeKey{name: bytes.Clone(l.name), aside: asideOf(l.name)}
-		if _, err := l.writer.Do(l.name, words("DEL", l.large.aside)); err != nil {
+// answerResent is answer for a SET or RESTORE that was retried.
+func (l *Loader) answerResent(key, command []byte, reply *respclient.Reply) {
+	args, err := (&commandReader{in: bufio.NewReader(bytes.NewReader(command))}).next()
+	if exists := reply.Null || bytes.HasPrefix(reply.Text, []byte("BUSYKEY")); err != nil || !exists {
+		l.answer(key, reply)
+		return
+	}
+	var sent rdb.Entry
+	if commandName(args) == "SET" {
+		sent.TakePayload(rdb.End(rdb.AppendString(rdb.Begin(nil, store.String, 1), args[2]), 0))
+	} else {
+		sent.TakePayload(args[3])
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.doubtful = append(l.doubtful, doubtfulKey{bytes.Clone(key), fingerprint(&sent, 0)})
+}
+
+// resolveDoubts counts a doubtful key as written if it has the value that was sent. No write is in flight.
+func (l *Loader) resolveDoubts() error {
+	doubtful := l.doubtful
+	l.doubtful = nil
+	for _, k := range doubtful {
+		reply, err := l.writer.Do(k.name, words("DUMP", k.name))
+		if reply == nil {
 			return err
 		}
-	}
-	k := l.large
-	for commands := range growth(k.aside, e, &k.elements) {
-		if _, err := l.writer.Do(k.name, commands...); err != nil {
-			return fmt.Errorf("key %s: %w", described(k.name), err)
+		var stored rdb.Entry
+		if err == nil {
+			stored.TakePayload(reply.Text)
+		}
+		if fingerprint(&stored, 0) == k.sent {
+			l.Written.Add(1)
+		} else {
+			l.keep(k.name)
 		}
 	}
-	if e.More {
-		return nil
-	}
-	l.large = nil
-	return l.finish(k, e.ExpireAt)
-}
-
-// finish gives a collection its own name.
-func (l *Loader) finish(k *largeKey, expireAt int64) error {
-	last := words("PERSIST", k.aside)
-	if expireAt != 0 {
-		last = words("PEXPIREAT", k.aside, number(expireAt))
-	}
-	if _, err := l.writer.Do(k.name, last); err != nil {
-		return fmt.Errorf("key %s: %w", described(k.name), err)
-	}
-	rename := "RENAMENX"
-	if l.Replace {
-		rename = "RENAME"
-	}
-	reply, err := l.writer.Do(k.name, words(rename, k.aside, k.name))
-	switch {
-	case err != nil && !strings.Contains(err.Error(), "no such key"): // else an earlier try has done it
-		return fmt.Errorf("key %s: %w", described(k.name), err)
-	case err == nil && string(reply.Text) == "0":
-		l.Kept.Add(1)
-		_, err = l.writer.Do(k.name, words("DEL", k.aside))
-		return err
-	}
-	l.Written.Add(1)
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -111,15 +112,138 @@ func TestKeysThatAreThereStayUnlessReplaced(t *testing.T) {
 	require.Equal(t, content(t, old), content(t, s.c))
 }
 
-func TestWhatDoesNotFitIsTold(t *testing.T) {
-	source, err := Open(realFile, nil)
+const library = "#!lua name=%s\nredis.register_function('%[1]s', function() return %d end)"
+
+func TestLibrariesArriveOrAreNamed(t *testing.T) {
+	s := serve(t, nil)
+	for range 2 {
+		l := new(Loader)
+		load(t, realFile, l, s)
+		require.Equal(t, []string{"mylib"}, l.Libraries())
+		require.Contains(t, do(s.c, "FUNCTION LIST"), "mylib")
+	}
+
+	l := new(Loader)
+	require.NoError(t, l.Open(t.Context(), s.options()))
+	require.NoError(t, l.Take(rdb.LibraryEntry(fmt.Appendf(nil, library, "mylib", 7))))
+	require.NoError(t, l.Close())
+	require.Equal(t, []string{`function library "mylib" (the cluster has it with different code; --replace overwrites it)`}, l.Refused().Names)
+
+	found, err := Check(t.Context(), entries{all: []*rdb.Entry{rdb.LibraryEntry([]byte("#!js name=other\n"))}}, new(Rules))
 	require.NoError(t, err)
-	found, err := Check(t.Context(), source, new(Rules))
-	require.NoError(t, err)
-	require.Equal(t, []string{
-		`function, which a cluster does not have, in 1 key: "mylib". Leave out with --skip-types function`,
-	}, found.Misfits())
+	require.Len(t, found.Misfits(), 1)
+	require.Contains(t, found.Misfits()[0], `function library "other" fails`)
 }
+
+// entries is a source in memory.
+type entries struct {
+	Source
+	all []*rdb.Entry
+}
+
+func (s entries) Each(f func(*rdb.Entry) error) error {
+	for _, e := range s.all {
+		if err := f(e); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// listEntry returns a list, or a part of one.
+func listEntry(key string, more bool, elements ...string) *rdb.Entry {
+	payload := rdb.Begin(nil, store.List, len(elements))
+	for _, element := range elements {
+		payload = rdb.AppendString(payload, []byte(element))
+	}
+	e := &rdb.Entry{Key: []byte(key), More: more}
+	e.TakePayload(rdb.End(payload, 0))
+	return e
+}
+
+func TestAKeyWithABadPartLeavesNothingBehind(t *testing.T) {
+	long, broken := listEntry("long", false, "b"), listEntry("broken", true, "b")
+	long.Longest, broken.Value = MaxBytes+1, broken.Value[:2]
+	source := entries{all: []*rdb.Entry{
+		listEntry("long", true, "a"), long, listEntry("next", false, "x"), listEntry("empty", false),
+		listEntry("broken", true, "a"), broken, listEntry("broken", false, "c"), listEntry("last", false, "y"),
+		{Key: []byte("late"), Foreign: "array"},
+	}}
+	s, l := serve(t, nil), &Loader{Rules: Rules{SkipLong: true}}
+	found, err := Check(t.Context(), source, &l.Rules)
+	require.NoError(t, err)
+	require.Equal(t, []int64{2, 1, 1, 1}, []int64{found.Taken, found.Skipped, found.Empty.Count, found.Unreadable.Count})
+	require.NoError(t, l.Open(t.Context(), s.options()))
+	require.NoError(t, l.Load(source))
+	require.NoError(t, l.Close())
+	require.Equal(t, ":2", do(s.c, "DBSIZE"))
+	require.Equal(t, "*1 $1 x", do(s.c, "LRANGE next 0 -1"))
+	require.Equal(t, "*1 $1 y", do(s.c, "LRANGE last 0 -1"))
+	require.Equal(t, []string{
+		`"broken" (the value is damaged)`, `"late" (a cluster has no type array; leave it out with --skip-types array)`,
+	}, l.Refused().Names)
+}
+
+func TestARetriedWriteIsCountedAsWhatItWas(t *testing.T) {
+	old := newContext()
+	for _, line := range []string{"SET new 1", "RPUSH list a", "SET there 1"} {
+		do(old, line)
+	}
+	path := filepath.Join(t.TempDir(), "dump.rdb")
+	writeFile(t, path, old)
+	commands := 0
+	s := serve(t, func() trouble {
+		if commands++; commands <= 3 {
+			return unsure
+		}
+		return none
+	})
+	do(s.c, "SET there 2")
+	l := new(Loader)
+	load(t, path, l, s)
+	require.EqualValues(t, 2, l.Written.Load())
+	require.Equal(t, Sample{1, []string{`"there"`}}, l.KeptKeys())
+}
+
+// TestAStreamArrivesInParts with its groups and pending entries, also those whose entry is gone, while every second part is retried.
+func TestAStreamArrivesInParts(t *testing.T) {
+	old := newContext()
+	old.Now -= 60_000
+	for i := 1; i <= 6000; i++ {
+		do(old, fmt.Sprintf("XADD s %d-1 f %d", i, i))
+	}
+	for _, line := range []string{
+		"XGROUP CREATE s g 0", "XGROUP CREATE s h 0", "XGROUP CREATE s idle $", "XGROUP CREATECONSUMER s idle c",
+		"XREADGROUP GROUP g a COUNT 2500 STREAMS s >", "XREADGROUP GROUP g b STREAMS s >", "XREADGROUP GROUP h a COUNT 5000 STREAMS s >",
+		"XCLAIM s g b 0 1500-1 IDLE 5000 RETRYCOUNT 7", "XACK s g 2000-1", "PEXPIREAT s 5000000000000", "XTRIM s MINID 1200",
+		"COPY s deleted", "XDEL deleted 3000-1 6000-1", "COPY s emptied", "XTRIM emptied MAXLEN 0",
+	} {
+		require.NotEqual(t, byte('-'), do(old, line)[0], line)
+	}
+	path := filepath.Join(t.TempDir(), "dump.rdb")
+	writeFile(t, path, old)
+	commands := 0
+	s := serve(t, func() trouble {
+		if commands++; commands%3 == 2 {
+			return []trouble{unsure, hangUp}[commands%2]
+		}
+		return none
+	})
+	load(t, path, new(Loader), s)
+	old.Now = s.c.Now
+	require.Equal(t, ":3", do(s.c, "DBSIZE"))
+	for _, key := range []string{"s", "deleted", "emptied"} {
+		for _, line := range []string{
+			"XRANGE %s - +", "XINFO GROUPS %s", "XPENDING %s g - + 10000", "XPENDING %s h - + 10000", "PEXPIRETIME %s", "XINFO STREAM %s",
+		} {
+			line = fmt.Sprintf(line, key)
+			want, got := treeSize.ReplaceAllString(do(old, line), ""), treeSize.ReplaceAllString(do(s.c, line), "")
+			require.True(t, want == got, "%s:\n%.400s\n%.400s", line, want, got)
+		}
+	}
+}
+
+var treeSize = regexp.MustCompile(`radix-tree-\w+ :\d+`)
 
 func TestDatabasesKeepTheirNumbers(t *testing.T) {
 	s := serve(t, nil)

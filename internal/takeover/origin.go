@@ -1,7 +1,6 @@
 package takeover
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -10,17 +9,18 @@ import (
 	"net"
 	"net/url"
 	"os"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/rdb"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
 // Origin is a server that runs, whose keys are taken over.
 type Origin struct {
+	// OnlyNode imports this server alone even if it is a node of a Redis Cluster.
+	OnlyNode bool
+
 	address string
 	login   respclient.Login
 	secure  *tls.Config // nil: without TLS
@@ -63,6 +63,20 @@ func ParseOrigin(text, authorities string) (*Origin, error) {
 
 // String is the server's address.
 func (o *Origin) String() string { return o.address }
+
+// at returns another server of the same Redis Cluster, with the same credentials. An address without a host is on o's host.
+func (o *Origin) at(host, port string) *Origin {
+	if host == "" || host == "?" {
+		host, _, _ = net.SplitHostPort(o.address)
+	}
+	other := *o
+	other.address = net.JoinHostPort(host, port)
+	if o.secure != nil && net.ParseIP(host) == nil { // nodes that announce an IP address have certificates for the name given
+		other.secure = o.secure.Clone()
+		other.secure.ServerName = host
+	}
+	return &other
+}
 
 // countedConn counts what is read.
 type countedConn struct {
@@ -112,124 +126,4 @@ func (o *Origin) connect(ctx context.Context) (*respclient.Conn, *countedConn, e
 	return conn, counted, nil
 }
 
-const (
-	connectTime = 10 * time.Second
-	// fetchKeys is how many keys are asked for at a time.
-	fetchKeys = 200
-	// fetchTime is how long the answers may take.
-	fetchTime = 2 * time.Minute
-)
-
-// reader reads keys of a server.
-type reader struct {
-	conn  *respclient.Conn
-	db    int
-	exact bool // it tells the moment at which a key expires, not only how long that is
-}
-
-func (o *Origin) reader(ctx context.Context) (*reader, error) {
-	conn, _, err := o.connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	_, err = conn.Do(ctx, "PEXPIRETIME", "x")
-	return &reader{conn: conn, exact: err == nil}, nil
-}
-
-func (r *reader) choose(ctx context.Context, db int) error {
-	if r.db == db {
-		return nil
-	}
-	_, err := r.conn.Do(ctx, "SELECT", strconv.Itoa(db))
-	r.db = db
-	return err
-}
-
-// fetch calls f for each of the keys as it is now. The entry of one that is not there has no value.
-func (r *reader) fetch(ctx context.Context, db int, keys [][]byte, f func(*rdb.Entry) error) error {
-	if err := r.choose(ctx, db); err != nil {
-		return err
-	}
-	expiry := "PTTL"
-	if r.exact {
-		expiry = "PEXPIRETIME"
-	}
-	var reply respclient.Reply
-	for ; len(keys) > 0; keys = keys[min(len(keys), fetchKeys):] {
-		some := keys[:min(len(keys), fetchKeys)]
-		var ask []byte
-		for _, key := range some {
-			ask = respclient.AppendCommand(respclient.AppendCommand(ask, words(expiry, key)...), words("DUMP", key)...)
-		}
-		if err := errors.Join(r.conn.SetDeadline(time.Now().Add(fetchTime)), r.conn.Write(ask)); err != nil {
-			return err
-		}
-		for _, key := range some {
-			if err := r.read(&reply); err != nil {
-				return err
-			}
-			e := rdb.Entry{DB: db, Key: key, ExpireAt: max(parse(reply.Text), 0)}
-			if !r.exact && e.ExpireAt > 0 {
-				e.ExpireAt += time.Now().UnixMilli()
-			}
-			if err := r.read(&reply); err != nil {
-				return err
-			}
-			if !reply.Null {
-				e.TakePayload(reply.Text)
-			}
-			if err := errors.Join(f(&e), ctx.Err()); err != nil {
-				return err
-			}
-		}
-	}
-	return r.conn.SetDeadline(time.Time{})
-}
-
-func (r *reader) read(reply *respclient.Reply) error {
-	if err := r.conn.Read(reply); err != nil {
-		return err
-	}
-	return reply.Err()
-}
-
-// scan calls f for the names of a database's keys, some at a time.
-func (r *reader) scan(ctx context.Context, db int, f func(keys [][]byte) error) error {
-	if err := r.choose(ctx, db); err != nil {
-		return err
-	}
-	for cursor := "0"; ; {
-		reply, err := r.conn.Do(ctx, "SCAN", cursor, "COUNT", "1000")
-		if err != nil {
-			return err
-		}
-		if len(reply.Elements) != 2 {
-			return respclient.ErrProtocol
-		}
-		cursor = string(reply.Elements[0].Text)
-		var keys [][]byte
-		for i := range reply.Elements[1].Elements {
-			keys = append(keys, bytes.Clone(reply.Elements[1].Elements[i].Text))
-		}
-		if err := f(keys); err != nil || cursor == "0" {
-			return err
-		}
-	}
-}
-
-// databases returns how many keys each database has, by number.
-func (r *reader) databases(ctx context.Context) (map[int]int64, error) {
-	reply, err := r.conn.Do(ctx, "INFO", "keyspace")
-	if err != nil {
-		return nil, err
-	}
-	all := map[int]int64{}
-	for line := range strings.Lines(string(reply.Text)) {
-		var db int
-		var keys int64
-		if _, err := fmt.Sscanf(line, "db%d:keys=%d", &db, &keys); err == nil {
-			all[db] = keys
-		}
-	}
-	return all, nil
-}
+const connectTime = 10 * time.Second

@@ -73,19 +73,29 @@ func (s *server) talk(conn net.Conn) {
 	defer conn.Close()
 	in := bufio.NewReader(conn)
 	var words respclient.Reply
+	var transaction [][][]byte // since MULTI
 	for words.Read(in) == nil {
 		args := make([][]byte, len(words.Elements))
 		for i := range args {
 			args[i] = words.Elements[i].Text
 		}
-		reply, goesOn := s.answer(args)
+		reply, goesOn := []byte("+OK\r\n"), true
+		switch name := commandName(args); {
+		case name == "EXEC":
+			reply, goesOn = s.answer(args, transaction[1:])
+			transaction = nil
+		case name == "MULTI" || transaction != nil:
+			transaction = append(transaction, cloned(args))
+		default:
+			reply, goesOn = s.answer(args, nil)
+		}
 		if _, err := conn.Write(reply); err != nil || !goesOn {
 			return
 		}
 	}
 }
 
-func (s *server) answer(args [][]byte) (reply []byte, goesOn bool) {
+func (s *server) answer(args [][]byte, transaction [][][]byte) (reply []byte, goesOn bool) {
 	if string(args[0]) == "CLUSTER" {
 		host, port, _ := net.SplitHostPort(s.listener.Addr().String())
 		return fmt.Appendf(nil, "*1\r\n*3\r\n:0\r\n:16383\r\n*2\r\n$%d\r\n%s\r\n:%s\r\n", len(host), host, port), true
@@ -99,7 +109,13 @@ func (s *server) answer(args [][]byte) (reply []byte, goesOn bool) {
 	if what == down {
 		return []byte("-CLUSTERDOWN no leader\r\n"), true
 	}
-	out := execute(s.c, args)
+	out := fmt.Appendf(nil, "*%d\r\n", len(transaction))
+	for _, queued := range transaction {
+		out = append(out, execute(s.c, queued)...)
+	}
+	if transaction == nil {
+		out = execute(s.c, args)
+	}
 	switch what {
 	case unsure:
 		return []byte("-UNKNOWNRESULT perhaps\r\n"), true
@@ -110,6 +126,10 @@ func (s *server) answer(args [][]byte) (reply []byte, goesOn bool) {
 }
 
 func execute(c *command.Context, args [][]byte) []byte {
+	if commandName(args) == "FUNCTION" {
+		reply, _ := (&scratch{command.Context{Store: c.Store}}).function(args)
+		return reply
+	}
 	call := command.NewCall(nil, args, 2)
 	if call.Spec = catalog.Commands.Resolve(args, &call.Out); call.Spec != nil {
 		call.Run(c)

@@ -1,6 +1,7 @@
 package takeover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,8 +31,10 @@ const (
 // Writer writes to a cluster, each command to the leader of its key. It is used by one goroutine. What
 // is not surely executed is sent again, so executing it twice must do no harm.
 type Writer struct {
-	routes  *respcluster.Routes
-	answer  func(key []byte, reply *respclient.Reply)
+	routes *respcluster.Routes
+	answer func(key []byte, reply *respclient.Reply)
+	// resent, if set, is called instead of answer for a command that an earlier attempt may have executed.
+	resent  func(key, command []byte, reply *respclient.Reply)
 	ctx     context.Context
 	stop    context.CancelCauseFunc
 	batches chan *batch
@@ -98,7 +101,7 @@ func (w *Writer) hand() error {
 func (w *Writer) Flush() error {
 	err := w.hand()
 	w.pending.Wait()
-	return errors.Join(err, context.Cause(w.ctx))
+	return cmp.Or(err, context.Cause(w.ctx))
 }
 
 // Do executes commands about one key, one after the other, and returns the last reply. An error reply
@@ -151,7 +154,7 @@ func (w *Writer) Close() error {
 func (w *Writer) write(l *links, b *batch) {
 	defer w.pending.Done()
 	for began := time.Now(); w.ctx.Err() == nil; {
-		failed := b.exchange(w.ctx, l, w.answer)
+		failed := b.exchange(w.ctx, l, w.reply)
 		if failed == nil {
 			break
 		}
@@ -161,6 +164,14 @@ func (w *Writer) write(l *links, b *batch) {
 	}
 	b.keys, b.commands, b.requests = b.keys[:0], b.commands[:0], b.requests[:0]
 	w.room.Put(b)
+}
+
+func (w *Writer) reply(b *batch, r *request, reply *respclient.Reply) {
+	if key := b.keys[r.key[0]:r.key[1]]; r.attempted && w.resent != nil {
+		w.resent(key, b.commands[r.from:r.to], reply)
+	} else {
+		w.answer(key, reply)
+	}
 }
 
 // wait pauses before something is sent again, or returns why it is not.
@@ -202,10 +213,12 @@ type request struct {
 	key      [2]int // where it is in keys
 	from, to int    // where it is in commands
 	done     bool
+	// attempted is set once the command has been sent without a final reply.
+	attempted bool
 }
 
 // exchange sends what is not done yet, to all servers at once. It returns the last error that passes.
-func (b *batch) exchange(ctx context.Context, l *links, answer func([]byte, *respclient.Reply)) error {
+func (b *batch) exchange(ctx context.Context, l *links, answer func(*batch, *request, *respclient.Reply)) error {
 	l.begin()
 	for i := range b.requests {
 		if r := &b.requests[i]; !r.done {
@@ -225,7 +238,7 @@ func (b *batch) exchange(ctx context.Context, l *links, answer func([]byte, *res
 					link.failed = err
 				} else {
 					r.done = true
-					answer(b.keys[r.key[0]:r.key[1]], &link.Reply)
+					answer(b, r, &link.Reply)
 				}
 			})
 			if err != nil {
@@ -240,6 +253,9 @@ func (b *batch) exchange(ctx context.Context, l *links, answer func([]byte, *res
 			continue
 		}
 		failed = link.failed
+		for _, i := range link.sent {
+			b.requests[i].attempted = true
+		}
 		if _, answered := errors.AsType[respclient.ServerError](failed); !answered && !errors.Is(failed, errMoved) {
 			l.routes.Broken(ctx)
 		}

@@ -71,13 +71,7 @@ func (t *trail) fetch(ctx context.Context) error {
 		return err
 	}
 	first := logPrefix(t.manifest.ClusterID, t.manifest.Taken-lateMillis)
-	hoursWithGap := 0
 	for _, hour := range hours {
-		if !t.hasGap() {
-			hoursWithGap = 0
-		} else if hoursWithGap++; hoursWithGap > 2 {
-			return nil // a new leader closes a gap within minutes or never
-		}
 		objects, err := listHour(ctx, t.bucket, t.manifest.ClusterID, hour)
 		if err != nil {
 			return err
@@ -103,14 +97,6 @@ func (t *trail) fetch(ctx context.Context) error {
 func (t *trail) isEnough(next string) bool {
 	through, _ := t.cover.after(t.manifest)
 	return through >= t.until+lookAhead || through >= t.until && next > logPrefix(t.manifest.ClusterID, t.until+lookAhead+lateMillis)
-}
-
-// hasGap reports whether a partition's log is interrupted before the recovery point and continues later.
-func (t *trail) hasGap() bool {
-	return slices.ContainsFunc(t.allPartitions(), func(p uint32) bool {
-		through, gap, _ := t.cover.goesOn(t.manifest, t.division, p)
-		return gap && through < t.until
-	})
 }
 
 func (t *trail) takeAll(ctx context.Context, names []string) error {

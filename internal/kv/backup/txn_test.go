@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -33,9 +34,8 @@ type bank struct {
 	place  bucket.Bucket
 	m      *Manifest
 	now    cluster.Millis
-	skew   [bankPartitions + 1]cluster.Millis
-	logs   [bankPartitions + 1][]loggedBatch // entry i+1; the last is for a partition that a split creates
-	moved  map[string]bool                   // accounts in that partition
+	skew   [bankPartitions]cluster.Millis
+	logs   [bankPartitions][]loggedBatch // entry i+1
 	nextID uint64
 }
 
@@ -64,26 +64,6 @@ func partitionOf(key string) uint32 { return ring.Partition(ring.Slot([]byte(key
 func accountIn(partition uint32) string {
 	for n := 0; ; n++ {
 		if partitionOf(account(n)) == partition {
-			return account(n)
-		}
-	}
-}
-
-func (b *bank) home(key string) uint32 {
-	if b.moved[key] {
-		return bankPartitions
-	}
-	return partitionOf(key)
-}
-
-// split splits a partition, and returns an account that has moved.
-func (b *bank) split(partition uint32) string {
-	b.log(partition, command.Split(command.SplitOff{Into: bankPartitions}))
-	b.logs[bankPartitions] = []loggedBatch{{}} // its log begins after the first entry
-	_, upper := ring.Divide(bankPartitions, nil).Ranges[partition].Halves()
-	for n := 0; ; n++ {
-		if upper.Has(ring.Slot([]byte(account(n)))) {
-			b.moved = map[string]bool{account(n): true}
 			return account(n)
 		}
 	}
@@ -129,8 +109,8 @@ func (x *transfer) step(name string, about []byte, i int, writes bool) [][]byte 
 func (x *transfer) last() int { return len(x.keys) - 1 }
 
 func (x *transfer) lock(i int) {
-	about := append(binary.LittleEndian.AppendUint32(nil, x.home(x.keys[x.last()])), 0)
-	x.log(x.home(x.keys[i]), x.step("ringkv.lock", about, i, false))
+	about := append(binary.LittleEndian.AppendUint32(nil, partitionOf(x.keys[x.last()])), 0)
+	x.log(partitionOf(x.keys[i]), x.step("ringkv.lock", about, i, false))
 }
 
 func (x *transfer) decide(name string) {
@@ -138,19 +118,19 @@ func (x *transfer) decide(name string) {
 	for i := range x.last() {
 		others = command.AppendCommand(others, x.step("ringkv.finish", nil, i, true))
 	}
-	x.log(x.home(x.keys[x.last()]), x.step(name, others, x.last(), true))
+	x.log(partitionOf(x.keys[x.last()]), x.step(name, others, x.last(), true))
 }
 
 func (x *transfer) finish(i int) {
-	x.log(x.home(x.keys[i]), x.step("ringkv.finish", nil, i, true))
+	x.log(partitionOf(x.keys[i]), x.step("ringkv.finish", nil, i, true))
 }
 func (x *transfer) release(i int) {
-	x.log(x.home(x.keys[i]), x.step("ringkv.finish", nil, i, false))
+	x.log(partitionOf(x.keys[i]), x.step("ringkv.finish", nil, i, false))
 }
 
 func (x *transfer) giveUp() {
 	_, args := command.Settle(x.id)
-	x.log(x.home(x.keys[x.last()]), args)
+	x.log(partitionOf(x.keys[x.last()]), args)
 }
 
 // steps returns the entries of the transaction in their order, for one of the ways in which it can go.
@@ -210,10 +190,8 @@ func (b *bank) archive(end cluster.Millis) {
 		s.Begin(uint32(p), 1)
 		last := uint64(0)
 		for _, e := range log {
-			if e.real > end {
-				break
-			}
-			if last++; e.batch != nil {
+			if e.real <= end {
+				last++
 				require.NoError(b.t, s.Add(last, e.batch))
 			}
 		}
@@ -241,7 +219,7 @@ func (b *bank) balances(until cluster.Millis) (balances map[string]int, total in
 }
 
 func TestNoRecoveryPointHasHalfATransfer(t *testing.T) {
-	for name, skew := range map[string][bankPartitions + 1]cluster.Millis{
+	for name, skew := range map[string][bankPartitions]cluster.Millis{
 		"one clock": {}, "deciders ahead": {0, 5, 11, 20}, "deciders behind": {20, 11, 5, 0}, "mixed": {9, 0, 20, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -285,30 +263,6 @@ func TestATransactionIsRestoredFromItsDecisionOn(t *testing.T) {
 	}
 }
 
-func TestTransactionsOfAPartitionThatWasSplitAfterTheBackup(t *testing.T) {
-	for _, skew := range []cluster.Millis{-4, 0, 4} {
-		b := newBank(t)
-		b.skew[bankPartitions] = skew
-		first := b.now
-		keys := []string{accountIn(0), b.split(1)}
-		for range 2 { // the new partition decides, and then takes part
-			x := b.transfer(slices.Clone(keys), -5, 5)
-			x.lock(0)
-			x.decide("ringkv.decide")
-			x.finish(0)
-			slices.Reverse(keys)
-		}
-		for until := first; until <= b.now+4; until++ {
-			b.archive(until + max(0, -skew))
-			balances, total := b.balances(until)
-			require.Zero(t, total, "skew %d, at %d: %v", skew, until-first, balances)
-		}
-		b.archive(b.now + 10)
-		balances, _ := b.balances(b.now + 5)
-		require.Equal(t, map[string]int{keys[0]: 0, keys[1]: 0}, balances)
-	}
-}
-
 func TestATransactionThatWritesInOnePartitionNeedsNoDecision(t *testing.T) {
 	b := newBank(t)
 	written := accountIn(0)
@@ -338,7 +292,7 @@ func TestALateDecisionOfATransactionFromBeforeTheBackupChangesNothing(t *testing
 func TestAPartitionWithTransactionsNeedsTheLogsOfTheOthers(t *testing.T) {
 	b := newBank(t)
 	b.transfer([]string{accountIn(0), accountIn(3)}, -5, 5).lock(0)
-	b.skew[3] = -500
+	b.skew[3] = -cluster.Millis(time.Second.Milliseconds()) / 2
 	b.archive(b.now)
 	_, err := OpenPast(b.place, b.m, b.now, t.TempDir()).Store(t.Context(), 0)
 	require.Equal(t, cluster.BackupDamaged, reasonOf(t, err))
