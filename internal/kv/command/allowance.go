@@ -1,6 +1,7 @@
 package command
 
 import (
+	"strconv"
 	"sync"
 	"sync/atomic"
 
@@ -148,8 +149,18 @@ func (a *Allowance) note(partition uint32, size int64, deferred bool) {
 	a.sizes = append(a.sizes, partSize{partition, size})
 }
 
-// take reserves n bytes and tells whether it could. With force it always can.
-func (a *Allowance) take(n int64, force bool) bool {
+// take reserves n bytes for a reply and tells whether it could. With force it always can.
+func (a *Allowance) take(n int64, force bool) bool { return a.takeFor(forReply, n, force) }
+
+// purpose is what memory is taken for.
+type purpose bool
+
+const (
+	forReply purpose = true
+	forWork  purpose = false // it is released when the call has run, so the account's window does not apply
+)
+
+func (a *Allowance) takeFor(how purpose, n int64, force bool) bool {
 	account := a.account
 	credit := account.useCredit(n)
 	switch rest, held := n-credit, account.Held(); {
@@ -161,7 +172,7 @@ func (a *Allowance) take(n int64, force bool) bool {
 			account.credit.Add(credit)
 			return false
 		}
-	case held+rest > account.Window || !account.Try(rest):
+	case how == forReply && held+rest > account.Window || !account.Try(rest):
 		account.credit.Add(credit)
 		return false
 	}
@@ -183,10 +194,38 @@ func (a *Allowance) release(n int64) {
 // refusal is the error reply in place of one that needs so many bytes.
 func (a *Allowance) refusal(need int64) string {
 	b := a.account.Budget()
-	if !a.repeatable {
-		b.CountRefusal() // the caller of a repeatable call counts it, if it gives up
+	if a.repeatable { // its caller counts the refusal, if it gives up
+		return "OOM " + (&budget.Refusal{Need: need, Capacity: b.Capacity()}).Error()
 	}
-	return "OOM " + (&budget.Refusal{Need: need, Capacity: b.Capacity()}).Error()
+	b.CountRefusal()
+	return "OOM no memory for this reply in the node's budget of " + strconv.FormatInt(b.Capacity()>>20, 10) +
+		" MiB: read less at once, or separately from writes"
+}
+
+// ReserveWork reserves more memory for a script that is building the reply, which may need so much at most. It returns false
+// if the call has to be deferred; that never happens to a write. ReleaseWork releases it.
+func (r *Reply) ReserveWork(more, most int64) bool {
+	a := r.allowance
+	if a == nil {
+		return true
+	}
+	if a.takeFor(forWork, more, !a.repeatable || r.growth == granted) {
+		r.working += more
+		return true
+	}
+	a.touched.Store(true)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.working, a.deferred = most, true
+	return false
+}
+
+// ReleaseWork releases what ReserveWork has reserved.
+func (r *Reply) ReleaseWork() {
+	if r.working > 0 {
+		r.allowance.release(r.working)
+		r.working = 0
+	}
 }
 
 // ForwardLimit returns the longest reply that another node should send for the call, or 0 if the call cannot be deferred.

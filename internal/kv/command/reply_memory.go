@@ -28,6 +28,7 @@ const (
 type metering struct {
 	allowance *Allowance // nil: the memory is not charged
 	charged   int64      // for the current buffer
+	working   int64      // see ReserveWork
 	skipped   int        // bytes of the current read that were counted instead of stored
 	start     int        // where the reply of the current read begins
 	dropped   int        // bytes of earlier reads that errors have replaced
@@ -67,7 +68,7 @@ func (r *Reply) Raw(b []byte) {
 
 // Nested returns an empty reply for elements whose number is not known yet. It is held to the same limits. Join ends it.
 func (r *Reply) Nested(buf []byte) Reply {
-	return Reply{Buf: buf, metering: metering{allowance: r.allowance, growth: r.growth, most: r.most}}
+	return Reply{Buf: buf, Proto: r.Proto, metering: metering{allowance: r.allowance, growth: r.growth, most: r.most}}
 }
 
 // Join adds what a nested reply has.
@@ -99,20 +100,29 @@ func (r *Reply) grow(n int) bool {
 	need := len(r.Buf) + n
 	switch {
 	case r.skipped > 0, r.growth != always && need > r.longest():
-	case need <= freeReply || r.allowance == nil:
+	case need <= freeReply:
 		return true // append grows it
+	case r.allowance == nil:
+		if r.growth != always && need > smallReply {
+			r.Buf = append(make([]byte, 0, r.nextSize(need)), r.Buf...)
+		}
+		return true
 	case r.growth == measured && need > r.doubling():
-	default:
-		size := max(need+headRoom, 2*cap(r.Buf))
-		if r.growth != always {
-			size = min(size, r.longest())
-		}
-		if r.resize(size, r.growth == always || r.growth == granted || r.growth == ifGiven && need <= smallReply) {
-			return true
-		}
+	case r.resize(r.nextSize(need), r.growth == always || r.growth == granted || r.growth == ifGiven && need <= smallReply):
+		return true
 	}
 	r.skipped += n
 	return false
+}
+
+// nextSize returns the size of a buffer for at least so many bytes. It is a little more than twice the current one, so that values
+// of equal size leave room for the short replies and errors that follow them.
+func (r *Reply) nextSize(need int) int {
+	size := max(need+headRoom, 2*cap(r.Buf)+cap(r.Buf)/16)
+	if r.growth != always {
+		size = min(size, r.longest())
+	}
+	return size
 }
 
 func (r *Reply) longest() int {
@@ -138,6 +148,9 @@ func (r *Reply) resize(size int, force bool) bool {
 		return false
 	}
 	r.Buf = append(make([]byte, 0, size), r.Buf...)
+	if r.growth == ifGiven {
+		r.charged -= r.charged / int64(r.allowance.copies) // a write cannot wait for the old buffer to be collected
+	}
 	r.uncharge()
 	r.charged = cost
 	return true
@@ -174,6 +187,9 @@ func (c *Call) finishRead(ctx *Context) {
 		r.uncharge()
 		switch {
 		case size > r.longest():
+			if a != nil {
+				a.note(ctx.Partition, int64(size), true) // another part may be deferred, and the caller needs the whole size
+			}
 			r.Error(ErrReplyTooLong)
 			return
 		case a == nil: // its size is random, and was over the limit for a moment
@@ -229,6 +245,18 @@ func (c *Context) ExecuteWithin(spec *Spec, args [][]byte, r *Reply) {
 	} else {
 		r.drop(from, a.refusal(int64(size)*int64(a.copies)))
 	}
+}
+
+// ExecuteCapped is Execute for a read whose reply may have so many bytes. If it is longer, it adds nothing and returns false.
+func (c *Context) ExecuteCapped(spec *Spec, args [][]byte, r *Reply, most int) bool {
+	before, from := r.metering, len(r.Buf)
+	r.growth, r.start, r.most = ifGiven, from, most
+	c.Execute(spec, args, r)
+	fits := r.skipped == 0 && len(r.Buf) <= most // the buffer may have had room for more
+	if r.growth, r.most, r.skipped = before.growth, before.most, 0; !fits {
+		r.Buf = r.Buf[:from]
+	}
+	return fits
 }
 
 // drop replaces what was added since the reply had so many bytes by an error.

@@ -30,6 +30,8 @@ type Env struct {
 	// Steps and Bytes limit the run; 0 means DefaultSteps and DefaultBytes.
 	Steps int64
 	Bytes int64
+	// Budget is asked before the script takes much memory. It may be nil.
+	Budget Budget
 	// Call executes a command, and adds one reply in the version that reply.Proto says: 2, or 3 after
 	// redis.setresp(3). The arguments are valid until it returns. It is asked for every command, so it
 	// refuses unknown and forbidden ones. It returns how many steps the command was worth; its arguments and
@@ -122,7 +124,7 @@ func (m *Machine) execute(dialect Dialect, env *Env, body func(L *vm.LState)) er
 	m.random = randomState(env.Seed)
 	m.json = defaultJSON
 	m.version = 2
-	m.meter.start(steps, bytes, m.held)
+	m.meter.start(steps, bytes, env.Budget, m.held)
 	m.stacks[0].Env = m.globals
 	_, err := m.protect(m.entry)
 	m.clean()
@@ -132,7 +134,7 @@ func (m *Machine) execute(dialect Dialect, env *Env, body func(L *vm.LState)) er
 // clean forgets a run. After a severe error the interpreter is made anew.
 func (m *Machine) clean() {
 	m.env, m.body, m.registered, m.registers = nil, nil, nil, false
-	m.identities = nil
+	m.identities, m.meter.budget = nil, nil
 	m.coroutines.reset()
 	if len(m.stacks) == 0 || m.meter.stopped != nil {
 		m.stacks = nil

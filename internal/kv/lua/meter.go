@@ -2,6 +2,7 @@ package lua
 
 import (
 	"fmt"
+	"math"
 	"time"
 )
 
@@ -13,6 +14,11 @@ const (
 
 	// A step makes at most so many bytes, apart from texts, which are counted: a table with one field.
 	bytesPerStep = 200
+
+	// A script asks for memory from the node's budget when it may hold firstReservation bytes, taking a step to make
+	// usualStepBytes. Each reservation is four times the last.
+	firstReservation = 2 << 20
+	usualStepBytes   = 40
 
 	// What functions do counts for as many steps as take about as long: see BenchmarkStep.
 	tableSteps = 10 // to make a table
@@ -45,15 +51,44 @@ type meter struct {
 	maxSteps int64
 	maxBytes int64
 	memory   int64 // at this step memory is measured
-	next     int64 // the smaller one of maxSteps and memory
+	next     int64 // the smallest of maxSteps, memory and ask
 	buffers  int64 // bytes of texts that functions are making
 	measure  func() (bytes, steps int64)
 	stopped  *Stopped
+
+	budget   Budget // nil: it is not asked
+	reserved int64  // bytes that the script may hold before the budget is asked
+	ask      int64  // at this step it may hold them
 }
 
-func (t *meter) start(steps, bytes int64, measure func() (bytes, steps int64)) {
+// Budget is asked for the memory of a script. It has no influence on the steps that a script takes.
+type Budget interface {
+	// ReserveWork reserves more bytes, of at most so many in all. False stops the script.
+	ReserveWork(more, most int64) bool
+}
+
+func (t *meter) start(steps, bytes int64, budget Budget, measure func() (bytes, steps int64)) {
 	*t = meter{machine: t.machine, maxSteps: steps, maxBytes: bytes, measure: measure, memory: bytes / bytesPerStep}
-	t.next = min(t.maxSteps, t.memory)
+	if t.ask = math.MaxInt64; budget != nil {
+		t.budget, t.ask = budget, firstReservation/usualStepBytes
+	}
+	t.next = min(t.maxSteps, t.memory, t.ask)
+}
+
+// reserve asks the budget for what the script may hold by now; false means that it has to stop.
+func (t *meter) reserve() bool {
+	most := t.maxBytes + t.maxBytes/2 // with the garbage of growing tables and texts
+	for t.steps >= t.ask {
+		covered := max(t.reserved, firstReservation)
+		total := min(4*covered, most)
+		if !t.budget.ReserveWork(total-t.reserved, most) {
+			return false
+		}
+		if t.reserved, t.ask = total, t.ask+(total-covered)/usualStepBytes; total == most {
+			t.ask = math.MaxInt64
+		}
+	}
+	return true
 }
 
 var ended = func() <-chan struct{} {
@@ -86,7 +121,8 @@ func (t *meter) take(bytes int64) bool {
 		return false
 	}
 	t.memory -= bytes / bytesPerStep
-	t.next = min(t.next, t.memory)
+	t.ask -= bytes / usualStepBytes
+	t.next = min(t.next, t.memory, t.ask)
 	return t.steps < t.next || t.review(bytes)
 }
 
@@ -97,6 +133,10 @@ func (t *meter) review(more int64) bool {
 	}
 	if t.steps >= t.maxSteps {
 		t.stop(&Stopped{Steps: t.maxSteps})
+		return false
+	}
+	if !t.reserve() {
+		t.stop(&Stopped{Bytes: t.maxBytes})
 		return false
 	}
 	if t.steps >= t.memory {
@@ -110,7 +150,7 @@ func (t *meter) review(more int64) bool {
 		// Who is near the limit is not measured all the time.
 		t.memory = t.steps + max(t.maxBytes-held, t.maxBytes/8)/bytesPerStep
 	}
-	t.next = min(t.maxSteps, t.memory)
+	t.next = min(t.maxSteps, t.memory, t.ask)
 	return true
 }
 

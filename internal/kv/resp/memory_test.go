@@ -158,7 +158,7 @@ func TestATransactionWritesEvenIfItsReadsDoNotFit(t *testing.T) {
 	elements, _ := command.Elements([]byte(reply))
 	require.Len(t, elements, 203)
 	require.Greater(t, len(elements[1]), mib)
-	require.Regexp(t, `^-OOM the request needs`, string(elements[200]))
+	require.Regexp(t, `^-OOM no memory for this reply`, string(elements[200]))
 	require.Equal(t, ":2\r\n$1\r\n2\r\n", string(elements[201])+string(elements[202]))
 	b.requireReleased(t)
 }
@@ -235,6 +235,26 @@ func TestTheBacklogOfAllSubscribersIsBounded(t *testing.T) {
 	for _, c := range slow {
 		n, _ := io.Copy(io.Discard, c.in)
 		require.Less(t, n, int64(25*mib))
+	}
+	b.requireReleased(t)
+}
+
+func TestAMessageForManyIsChargedOnce(t *testing.T) {
+	b, address := startCharging(t, Options{})
+	var clients []*client
+	for range 20 {
+		c := dial(t, address)
+		c.ask("SUBSCRIBE c")
+		clients = append(clients, c)
+	}
+	for range 6 {
+		b.server.subscriptions.Deliver(command.Message{Channel: []byte("c"), Text: make([]byte, mib)})
+	}
+	for _, c := range clients {
+		for range 6 {
+			c.expect("*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n")
+			c.skip(mib)
+		}
 	}
 	b.requireReleased(t)
 }

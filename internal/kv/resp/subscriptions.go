@@ -186,9 +186,11 @@ func (s *subscriptions) Deliver(m command.Message) (clients int) {
 
 func (t *topic) give(m command.Message, push []byte) (clients int) {
 	key, namesKey := notify.KeyOf(m)
+	shared := t.clients[0].server.newMessage(push) // a topic ends with its last client
+	defer shared.release()
 	for _, c := range t.clients {
 		if !namesKey || c.mayKnow(key) {
-			c.push(push)
+			c.pushShared(shared)
 			clients++
 		}
 	}

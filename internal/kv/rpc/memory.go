@@ -43,6 +43,7 @@ type requestMemory struct {
 
 	read, covered int64   // bytes of the body
 	announced     int64   // its length, once that is known
+	ended         bool    // reading it has ended
 	enveloped     bool    // it begins with the length of its message, as in gRPC
 	envelope      [5]byte // that beginning
 }
@@ -68,6 +69,7 @@ func withinBudget(b *budget.Budget, next http.Handler) http.Handler {
 		m.body.Init(b, budget.Requests)
 		m.replies.Init(b, budget.Replies)
 		m.replies.Window = budget.Unlimited
+		defer m.drain(r.ProtoMajor)
 		defer m.body.Close()
 		defer m.replies.Close()
 		r = r.WithContext(m)
@@ -92,8 +94,17 @@ func (m *requestMemory) Read(p []byte) (int, error) {
 	if size := int64(len(m.envelope)); m.enveloped && m.read < size && m.read+int64(copy(m.envelope[m.read:], p[:n])) == size {
 		m.announced = max(m.announced, size+int64(binary.BigEndian.Uint32(m.envelope[1:])))
 	}
-	m.read += int64(n)
+	m.read, m.ended = m.read+int64(n), err != nil
 	return n, err
+}
+
+// drain discards the rest of a body that was refused halfway. Many HTTP/1 clients send all of it before they read the answer,
+// and would see a broken connection instead of the error.
+func (m *requestMemory) drain(protocol int) {
+	if protocol == 1 && m.read > 0 && !m.ended && m.read != m.announced {
+		_ = http.NewResponseController(m.w).SetReadDeadline(time.Now().Add(stallTimeout)) // not every writer has deadlines
+		_, _ = io.CopyN(io.Discard, m.ReadCloser, maxRequestBytes)                        // the connection is closed if that fails
+	}
 }
 
 // cover reserves memory for the announced length of the body, or else for twice what was read.
