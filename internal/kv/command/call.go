@@ -67,6 +67,9 @@ type Position struct {
 // if they had been executed when they came. What would have to wait for a leader is given
 // up. The zero value is ready, and any goroutine may use it.
 type Client struct {
+	// Inquirer is set before the client submits its first script, if it is a Redis client.
+	Inquirer Inquirer
+
 	left    atomic.Bool
 	hurried atomic.Bool
 	block   atomic.Pointer[func()] // nil: it is not blocked

@@ -55,6 +55,8 @@ type Context struct {
 	listed   map[string]struct{} // see HasNames
 	unlisted [][]byte            // see HasNames
 
+	inquiries *Inquiries // see Inquire
+
 	brief, long bool // see TakesLong
 
 	// checkLocks: a read runs while the partition has transaction locks. metLock: it came to a locked key.

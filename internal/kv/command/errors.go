@@ -97,5 +97,7 @@ func (s *Spec) LacksKeys(reply []byte) bool {
 	return len(reply) > 0 && reply[0] == '-' && bytes.Contains(reply, []byte(ErrOthersElsewhere))
 }
 
-// IsElsewhere tells whether a reply is ErrElsewhere.
-func IsElsewhere(reply []byte) bool { return string(reply) == "-"+ErrElsewhere+"\r\n" }
+// IsElsewhere tells whether a reply is ErrElsewhere or ErrNeedsServer.
+func IsElsewhere(reply []byte) bool {
+	return string(reply) == "-"+ErrElsewhere+"\r\n" || string(reply) == "-"+ErrNeedsServer+"\r\n"
+}

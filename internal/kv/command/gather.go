@@ -17,6 +17,7 @@ const gatheredRevision = 1 << 58
 func (p *Plan) runTogether() {
 	p.act, p.answer = &Spread{router: p.router}, &Reply{Proto: p.call.Out.Proto}
 	c := &Context{Store: store.New(0), Partitions: 1, Databases: p.router.Databases, Table: p.call.Spec.table, gathered: map[string]struct{}{}, listed: p.Listed}
+	c.inquiries = p.Inquiries
 	size := 0
 	for i, reply := range p.look.replies() {
 		parcel, ok := Text(reply)

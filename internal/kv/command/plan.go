@@ -44,6 +44,8 @@ type Plan struct {
 	Unlisted [][]byte
 	// Listed are the patterns whose keys are among those reached.
 	Listed map[string]struct{}
+	// Inquiries, if set, lets scripts call commands that describe the server. Open ones are as Missing keys.
+	Inquiries *Inquiries
 	// Messages are what commands have published that ran where the keys were brought together.
 	Messages []Message
 }
@@ -190,8 +192,10 @@ func (p *Plan) spread(commands [][][]byte) *Spread {
 	return s
 }
 
-// IsIncomplete tells whether nothing was done, because keys are Missing or Unlisted.
-func (p *Plan) IsIncomplete() bool { return len(p.Missing)+len(p.Unlisted) > 0 }
+// IsIncomplete tells whether nothing was done, because keys are Missing or Unlisted, or Inquiries are open.
+func (p *Plan) IsIncomplete() bool {
+	return len(p.Missing)+len(p.Unlisted) > 0 || p.Inquiries.AreOpen()
+}
 
 // IsDirect tells whether the last partition needs no lock: nothing has to be known before it decides.
 func (p *Plan) IsDirect() bool { return p.look == nil }

@@ -22,6 +22,9 @@ type Program struct {
 	calls   *calls
 }
 
+// Dialect is the one that the program was compiled for.
+func (p *Program) Dialect() Dialect { return p.dialect }
+
 // Name is the name that a library has.
 func (p *Program) Name() string { return p.name }
 

@@ -40,6 +40,8 @@ type together struct {
 	reached  [][]byte            // keys that a script needs without naming them, as far as they are known; nil: none
 	listed   map[string]struct{} // patterns whose keys are among them
 
+	inquiries command.Inquiries // that scripts have made
+
 	now    int64  // what the commands take for the time, and for their random number: a script that makes
 	random uint64 // names of keys out of them makes the same ones again
 	id     []byte
@@ -95,7 +97,7 @@ func (t *together) begin() {
 		t.refuse(problem)
 		return
 	}
-	plan.Library, plan.Listed = n.lendScripts, t.listed
+	plan.Library, plan.Listed, plan.Inquiries = n.lendScripts, t.listed, &t.inquiries
 	t.plan, t.id = plan, binary.LittleEndian.AppendUint64(nil, number)
 	t.allowShrinking()
 	if !t.call.Spec.IsWrite() && !plan.NeedsLocks && t.views < maxViews {

@@ -19,7 +19,14 @@ func (t *together) bring() {
 		return
 	}
 	t.reached = append(t.reached, t.plan.Missing...)
-	t.list(t.plan.Unlisted)
+	if !t.inquiries.AreOpen() {
+		t.list(t.plan.Unlisted)
+		return
+	}
+	t.node.afterFunc(0, func() { // answering may block
+		t.inquiries.Answer(t.call.Client)
+		t.list(t.plan.Unlisted)
+	})
 }
 
 // list finds the keys that match patterns. One that comes into being after that does so after the call.

@@ -31,6 +31,9 @@ func (c *conn) enterScript(spec *command.Spec, args [][]byte) (*command.Spec, []
 	case scripts.IsQuestion(spec):
 		return scripts.Question(spec, args)
 	case scripts.Runs(spec):
+		if c.client.Inquirer == nil {
+			c.client.Inquirer = c.inquire
+		}
 		by := scripts.Asker{
 			Database: c.inDatabase(), Databases: c.server.options.Backend.Layout(), InTransaction: c.multi != nil, Texts: c.server.scripts,
 			OnlyReads: c.server.options.Backend.OnlyReads, Format: c.server.options.Backend.Format(),

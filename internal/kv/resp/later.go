@@ -6,6 +6,10 @@ import "github.com/ringkv/ringkv/internal/kv/command"
 // goroutine, which may wait as a handler may not. r is the handler's. It returns false where that
 // is impossible: inside of EXEC, which makes all its replies at once.
 func (c *conn) answerLater(r *command.Reply, answer func(r *command.Reply)) bool {
+	if c.driver == nil { // see inquire
+		answer(r)
+		return true
+	}
 	if c.isPart(r) {
 		return false
 	}

@@ -5,12 +5,14 @@ import (
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/lua"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // run is one run of a script.
 type run struct {
+	dialect  lua.Dialect
 	c        *command.Context
 	database int
 	reads    bool    // it may not write
@@ -20,6 +22,8 @@ type run struct {
 	strayed  bool    // it has asked for a key that is not here
 	grown    int64   // bytes that its commands may have added
 	names    []byte  // room
+
+	needsServer bool // it has strayed by calling a command that describes the server
 }
 
 const (
@@ -39,17 +43,24 @@ var errGrowth = "ERR a script may add " + strconv.Itoa(maxGrowth>>20) + " MiB: d
 func (x *run) call(args [][]byte, r *command.Reply) (steps int64) {
 	spec, problem := x.find(args)
 	if problem == "" && x.rights != nil {
-		problem = x.rights.problem(spec, args)
+		problem = x.denied(spec, args)
 	}
-	if problem != "" {
-		r.Error(problem)
+	switch {
+	case problem != "":
+	case x.inquires(spec):
+		x.inquire(spec, args, r)
 		return 0
-	}
-	if spec.Scope == command.Connection || spec.Group == "pubsub" {
+	case x.moves(spec):
+		if spec, args = x.move(spec, args, r); spec == nil {
+			return 0
+		}
+	case spec.Scope == command.Connection || spec.Group == "pubsub":
 		x.answer(spec, args, r)
 		return 0
+	default:
+		x.names, problem = spec.Enter(x.c.Databases, x.database, args, x.names[:0])
 	}
-	if x.names, problem = spec.Enter(x.c.Databases, x.database, args, x.names[:0]); problem == "" {
+	if problem == "" {
 		problem = x.refuse(spec, args)
 	}
 	if problem != "" {
@@ -84,18 +95,38 @@ func (x *run) find(args [][]byte) (spec *command.Spec, problem string) {
 		spec = spec.Subcommand(args[1])
 	}
 	switch {
-	case spec == nil || spec.Flags&command.Internal != 0:
+	case !x.knows(spec):
 		return nil, errUnknown
 	case !spec.ArityOK(len(args)):
 		return nil, errArity
+	case spec.NeededFormat(args) > formatOf(x.dialect): // an option that replicas of the entry's format may not know
+		return nil, command.ErrSyntax
 	case spec.Flags&command.NoScript != 0 && spec.Name != "wait", spec.Flags&command.ClusterOnly != 0:
 		return nil, errNoScript
 	case strings.HasPrefix(spec.Name, "xread") && mayBlock(args):
 		return nil, "ERR " + spec.Name + " command is not allowed with BLOCK option from scripts"
-	case x.reads && (spec.IsWrite() || spec.Group == "pubsub"):
+	case x.reads && (spec.IsWrite() || x.moves(spec) || spec.Group == "pubsub" && !x.inquires(spec)):
 		return nil, errReadOnly
 	}
 	return spec, ""
+}
+
+// knows reports whether a command exists for the script. One that is newer than the script's log entry does not: a replica of
+// an older version would not execute it.
+func (x *run) knows(spec *command.Spec) bool {
+	return spec != nil && spec.Flags&command.Internal == 0 && spec.Format <= formatOf(x.dialect)
+}
+
+// denied returns the error reply if the user may not execute a command.
+func (x *run) denied(spec *command.Spec, args [][]byte) string {
+	if x.inquires(spec) {
+		args = args[:1] // PUBSUB needs no right to channels
+	}
+	problem := x.rights.problem(spec, args)
+	if problem == "" && x.moves(spec) && !x.rights.mayChange(spec, args[1]) {
+		return "ERR ACL failure in script: No permissions to access a key"
+	}
+	return problem
 }
 
 // mayBlock tells whether XREAD or XREADGROUP asks to wait.
@@ -218,8 +249,8 @@ func (x *run) allows(args [][]byte) (allowed, known bool) {
 	if spec != nil && len(spec.Subcommands) > 0 && len(args) > 1 {
 		spec = spec.Subcommand(args[1])
 	}
-	if spec == nil || spec.Flags&command.Internal != 0 || !spec.ArityOK(len(args)) {
+	if !x.knows(spec) || !spec.ArityOK(len(args)) {
 		return false, false
 	}
-	return x.rights == nil || x.rights.problem(spec, args) == "", true
+	return x.rights == nil || x.denied(spec, args) == "", true
 }

@@ -68,7 +68,8 @@ func Command(spec *command.Spec, args [][]byte, by *Asker) (*command.Spec, [][]b
 	}
 	run, dialect := runName, dialectFor(by.Format)
 	switch {
-	case spec.Flags&command.ReadOnly != 0, onlyReads(dialect, text), isFunction(spec.Name) && by.OnlyReads != nil && by.OnlyReads(string(name)):
+	case spec.Flags&command.ReadOnly != 0, onlyReads(dialect, text),
+		isFunction(spec.Name) && by.OnlyReads != nil && by.OnlyReads(string(name)):
 		run = readName
 	// The first time it is a write: then the partition has the text, too, for who comes by another node.
 	case before && !by.InTransaction && !by.AsWrite && surelyReads(spec.Table(), dialect, text):
@@ -115,7 +116,8 @@ func surelyReads(table *command.Table, d lua.Dialect, text []byte) bool {
 // reachesOut tells whether a script may need keys that it does not name, and that lie in other partitions.
 func reachesOut(run *command.Spec, args [][]byte) bool {
 	if rest := args[fixedArgs:]; len(rest) > 0 && ring.IsMarked(rest[0]) {
-		return false // the whole database is in this one
+		p, err := programs.script(dialectOf(args), args[textAt])
+		return err == nil && leavesDatabase(run.Table(), p) // the whole database is in this one
 	}
 	return usesUndeclaredKeys(run, args)
 }
@@ -124,7 +126,10 @@ func reachesOut(run *command.Spec, args [][]byte) bool {
 // that it does not; a function, or a script whose text the call does not carry, may.
 func usesUndeclaredKeys(run *command.Spec, args [][]byte) bool {
 	p, err := programs.script(dialectOf(args), args[textAt])
-	return len(args[textAt]) == 0 || err == nil && !p.Keeps(func(name string, areKeys []bool) bool {
+	if len(args[textAt]) == 0 || err == nil && leavesDatabase(run.Table(), p) {
+		return true
+	}
+	return err == nil && !p.Keeps(func(name string, areKeys []bool) bool {
 		spec := run.Table().Lookup([]byte(name))
 		switch {
 		case spec == nil:

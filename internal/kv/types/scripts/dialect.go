@@ -44,13 +44,16 @@ func dialectOf(args [][]byte) lua.Dialect {
 	return d
 }
 
-// formatOfDialect is the LaterFormat of the commands that can have the mark.
-func formatOfDialect(args [][]byte) int {
-	if dialectOf(args) == lua.Legacy {
-		return 0
+// formatOf returns the batch format that introduced a dialect.
+func formatOf(d lua.Dialect) int {
+	if d == lua.Legacy {
+		return format
 	}
 	return standardFormat
 }
+
+// formatOfDialect is the LaterFormat of the commands that can have the mark.
+func formatOfDialect(args [][]byte) int { return formatOf(dialectOf(args)) }
 
 // Load returns the command that executes SCRIPT LOAD in a cluster that allows this batch format.
 func Load(spec *command.Spec, args [][]byte, format int) (*command.Spec, [][]byte) {

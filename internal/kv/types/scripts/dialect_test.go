@@ -72,7 +72,8 @@ func TestTheCallSelectsTheDialectOfStoredCode(t *testing.T) {
 	for _, storedIn := range []int{4, 5} {
 		r := replica{t, catalogtest.NewContext()}
 		require.Equal(t, "$40 "+digest, r.send(storedIn, "script", "load", miscompiled))
-		require.Contains(t, r.send(storedIn, "function", "load", "#!lua name=l\nredis.register_function('f', function() "+miscompiled+" end)"), "$1 l")
+		library := "#!lua name=l\nredis.register_function('f', function() " + miscompiled + " end)"
+		require.Contains(t, r.send(storedIn, "function", "load", library), "$1 l")
 		for format, want := range map[int]string{4: ":60", 5: ":0"} {
 			require.Equal(t, want, r.send(format, "evalsha", digest, "0"))
 			require.Equal(t, want, r.send(format, "fcall", "f", "0"))
@@ -102,4 +103,34 @@ func TestAFunctionThatOnlyTheLegacyDialectRegistersKeepsWorking(t *testing.T) {
 	r.send(4, "function", "load", "#!lua name=l\nlocal t, name = {}, 'old' name = t.x and 'x'\n"+
 		"redis.register_function(name or 'new', function() return 1 end)")
 	require.Equal(t, ":1", r.send(5, "fcall", "old", "0"))
+}
+
+func TestServerCommandsNeverRunInALogEntry(t *testing.T) {
+	r := replica{t, catalogtest.NewContext()}
+	const script = "redis.call('incr', 'n') return type(redis.pcall('info'))"
+	require.Equal(t, "-"+command.ErrNeedsServer, r.send(5, "eval", script, "0"))
+	require.Equal(t, ":0", catalogtest.Run(t, r.c, "EXISTS", "n"))
+	require.Equal(t, "$5 table", r.send(4, "eval", script, "0"), "an old entry got an error, and went on")
+	require.Contains(t, r.send(4, "eval", "return redis.call('move', 'n', 1)", "0"), "is about the server")
+	require.Equal(t, "$1 1", catalogtest.Run(t, r.c, "GET", "n"))
+}
+
+func TestAScriptCannotCallWhatIsNewerThanItsEntry(t *testing.T) {
+	ok := func(_ *command.Context, _ [][]byte, r *command.Reply) { r.OK() }
+	table := command.NewTable([]*command.Spec{
+		{Name: "newer", Arity: 1, Format: 5, Scope: command.Key, Group: "string", Run: ok},
+		{Name: "older", Arity: -1, Scope: command.Key, Group: "string", Run: ok, LaterFormat: func(a [][]byte) int { return 3 + len(a) }},
+	})
+	call := func(format int, arguments string) string {
+		c, args := catalogtest.NewContext(), entryOf(format, "eval", "return redis.pcall("+arguments+")", "0")
+		c.Table = table
+		var reply command.Reply
+		catalog.Commands.Executable(args).Run(c, args, &reply)
+		return strings.TrimSpace(string(reply.Buf))
+	}
+	require.Equal(t, "+OK", call(4, "'older'"))
+	require.Equal(t, "-ERR Unknown Redis command called from script", call(4, "'newer'"))
+	require.Equal(t, "-ERR syntax error", call(4, "'older', 'option'"))
+	require.Equal(t, "+OK", call(5, "'newer'"))
+	require.Equal(t, "+OK", call(5, "'older', 'option'"))
 }

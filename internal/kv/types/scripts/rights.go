@@ -1,6 +1,7 @@
 package scripts
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
@@ -77,6 +78,11 @@ func (r *rights) problem(spec *command.Spec, args [][]byte) string {
 		problem = "No permissions to access a key"
 	}
 	return "ERR ACL failure in script: " + problem
+}
+
+// mayChange reports whether the user may execute a command that reads and writes one key.
+func (r *rights) mayChange(spec *command.Spec, key []byte) bool {
+	return slices.ContainsFunc(r.selectors, func(s selector) bool { return s.commands[spec.FullName] != s.all && s.mayKey(key, true, true) })
 }
 
 func (s *selector) mayUse(spec *command.Spec, args [][]byte) bool {

@@ -39,7 +39,7 @@ func execute(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	x := &run{c: c, refusal: args[refusalAt], rights: rightsOf(args[rightsAt])}
+	x := &run{c: c, dialect: dialectOf(args), refusal: args[refusalAt], rights: rightsOf(args[rightsAt])}
 	if len(keys) > 0 && ring.IsMarked(keys[0]) {
 		x.database, keys = ring.Database(keys[0]), keys[1:]
 	}
@@ -87,15 +87,21 @@ func (x *run) run(p program, env *lua.Env, r *command.Reply) {
 		}
 		if x.strayed {
 			r.Buf = r.Buf[:reply]
-			r.Error(command.ErrElsewhere)
+			r.Error(x.strayReply())
 		}
 	case x.wrote:
 		c.Store.Commit()
 	}
 	if !x.strayed && command.IsElsewhere(r.Buf[reply:]) { // a script's own words: the node must not run it again for them
-		r.Buf = r.Buf[:reply]
-		r.Error(command.ErrElsewhere + ".")
+		r.Buf = append(r.Buf[:len(r.Buf)-len("\r\n")], ".\r\n"...)
 	}
+}
+
+func (x *run) strayReply() string {
+	if x.needsServer {
+		return command.ErrNeedsServer
+	}
+	return command.ErrElsewhere
 }
 
 // seed returns what decides about math.random: for a write it is the same on all replicas.
