@@ -31,6 +31,18 @@ func (c *connections) close() {
 	c.http.CloseIdleConnections()
 }
 
+// dial returns the connection to an address, and opens it if there is none.
+func (c *connections) dial(ctx context.Context, address string) (*respclient.Conn, error) {
+	if conn := c.open[address]; conn != nil {
+		return conn, nil
+	}
+	conn, err := respclient.Dial(ctx, address)
+	if err == nil {
+		c.open[address] = conn
+	}
+	return conn, err
+}
+
 // drop closes the connection to an address.
 func (c *connections) drop(address string) {
 	if conn := c.open[address]; conn != nil {
@@ -51,12 +63,9 @@ type answers struct {
 // failed is dropped.
 func (c *connections) exchange(ctx context.Context, address string, commands ...[]string) answers {
 	var a answers
-	conn := c.open[address]
-	if conn == nil {
-		if conn, a.err = respclient.Dial(ctx, address); a.err != nil {
-			return a
-		}
-		c.open[address] = conn
+	conn, err := c.dial(ctx, address)
+	if err != nil {
+		return answers{err: err}
 	}
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })
 	var out []byte

@@ -1,0 +1,188 @@
+package mixed
+
+import (
+	"fmt"
+	"hash/maphash"
+	"math"
+	"math/big"
+	"slices"
+	"strings"
+
+	"github.com/anishathalye/porcupine"
+
+	"github.com/ringkv/ringkv/test/history"
+)
+
+// searchBudget is how many steps the search may try for one history: about a second. It is a count and not a timeout, so
+// that a simulated run always comes to the same verdict.
+const searchBudget = 400_000
+
+// Check checks the history of the key set and adds it to the summary. The error explains a broken promise. No request
+// on the set may be open.
+func (s *KeySet) Check(rules Rules, summary *Summary) error {
+	summary.count(s.operations)
+	for _, o := range s.operations {
+		if o.outcome == history.Refused && !isRefusal(o.reply) {
+			return fmt.Errorf("a client got an error that is not meant for it: %v", o)
+		}
+	}
+	ordered := newSearch(s, rules, rules.ordered)
+	switch ordered.run() {
+	case history.Linearizable:
+		return nil
+	case history.Undecided:
+		summary.Undecided++
+		return nil
+	}
+	switch unordered := newSearch(s, rules, func(_, _ *operation) bool { return false }); unordered.run() {
+	case history.Linearizable:
+		return fmt.Errorf("the commands of a pipeline took effect out of order\n%s", ordered.explain())
+	case history.Illegal:
+		return fmt.Errorf("the history is not strictly serializable, even if pipelines may be reordered\n%s", unordered.explain())
+	}
+	return fmt.Errorf("the history is not strictly serializable\n%s", ordered.explain())
+}
+
+// isRefusal reports whether an error is one that the manual names for a command that was not executed.
+func isRefusal(reply string) bool {
+	reply = strings.TrimPrefix(reply, "-EXECABORT Transaction discarded because of: ")
+	code, _, _ := strings.Cut(strings.TrimPrefix(reply, "-"), " ")
+	return slices.Contains([]string{"CLUSTERDOWN", "LOADING", "TRYAGAIN", "OOM", "DISKFULL"}, code)
+}
+
+// search looks for a valid order of steps with porcupine.
+type search struct {
+	set      *KeySet
+	rules    Rules
+	steps    []*step
+	tried    int
+	furthest *prefix
+}
+
+// prefix is a valid order of some of the steps.
+type prefix struct {
+	states   []state // that it may have led to
+	placed   big.Int // a bit for each step
+	answered int     // how many of its steps have a known outcome
+	last     *step
+	before   *prefix
+}
+
+func newSearch(set *KeySet, rules Rules, ordered func(a, b *operation) bool) *search {
+	return &search{set: set, rules: rules, steps: stepsOf(set.operations, ordered), furthest: &prefix{states: []state{{}}}}
+}
+
+func (s *search) run() history.Verdict {
+	operations := make([]porcupine.Operation, len(s.steps))
+	for i, st := range s.steps {
+		operations[i] = porcupine.Operation{ClientId: st.op.client, Input: st, Call: int64(st.op.sent), Return: st.deadline()}
+	}
+	empty, seed := s.furthest, maphash.MakeSeed()
+	model := porcupine.Model{
+		Init: func() any { return empty },
+		Step: func(p, st, _ any) (bool, any) {
+			next := s.extend(p.(*prefix), st.(*step))
+			return next != nil, next
+		},
+		// Porcupine compares only prefixes that have the same steps.
+		Equal: func(a, b any) bool {
+			x, y := a.(*prefix).states, b.(*prefix).states
+			return len(x) == len(y) && !slices.ContainsFunc(x, func(st state) bool { return !slices.Contains(y, st) })
+		},
+		Hash: func(p any) (sum uint64) {
+			for _, st := range p.(*prefix).states {
+				sum += maphash.Comparable(seed, st)
+			}
+			return sum
+		},
+	}
+	switch {
+	case porcupine.CheckOperations(model, operations):
+		return history.Linearizable
+	case s.tried > searchBudget:
+		return history.Undecided
+	}
+	return history.Illegal
+}
+
+// deadline is when the step has taken effect at the latest. One of unknown outcome may come after all others, which is
+// the same as never.
+func (s *step) deadline() int64 {
+	if s.op.outcome != history.Answered {
+		return math.MaxInt64
+	}
+	return int64(s.op.answered)
+}
+
+// waitsFor returns a step that must precede st and is not placed yet, or -1.
+func (p *prefix) waitsFor(st *step) int {
+	for _, id := range st.after {
+		if p.placed.Bit(id) == 0 {
+			return id
+		}
+	}
+	return -1
+}
+
+// extend returns the prefix with one more step, or nil if the step cannot come next.
+func (s *search) extend(p *prefix, st *step) *prefix {
+	if p.waitsFor(st) >= 0 {
+		return nil
+	}
+	if s.tried += len(p.states); s.tried > searchBudget {
+		return nil
+	}
+	known := st.op.outcome == history.Answered
+	var states []state
+	for i := range p.states {
+		st.results(&p.states[i], s.rules, func(reply string, next *state) {
+			if (!known || reply == st.reply) && !slices.Contains(states, *next) {
+				states = append(states, *next)
+			}
+		})
+	}
+	if len(states) == 0 {
+		return nil
+	}
+	next := &prefix{states: states, answered: p.answered, last: st, before: p}
+	next.placed.SetBit(&p.placed, st.id, 1)
+	if known {
+		next.answered++
+	}
+	if next.answered > s.furthest.answered {
+		s.furthest = next
+	}
+	return next
+}
+
+// explain shows the end of the longest valid order, and why no step can follow it.
+func (s *search) explain() string {
+	const shown = 14
+	var lines []string
+	p := s.furthest
+	for q := p; q.last != nil && len(lines) < shown; q = q.before {
+		lines = append(lines, "  "+q.last.op.String())
+	}
+	lines = append(lines, fmt.Sprintf("The longest valid order has %d of %d steps (#n is the position in a pipeline). It ends with:",
+		p.answered, len(s.steps)))
+	slices.Reverse(lines)
+	lines = append(lines, "That leaves "+p.states[0].describe(&s.set.names)+". None of these can come next:")
+	left := slices.DeleteFunc(slices.Clone(s.steps), func(st *step) bool { return p.placed.Bit(st.id) == 1 })
+	deadline := int64(math.MaxInt64)
+	for _, st := range left {
+		deadline = min(deadline, st.deadline())
+	}
+	for _, st := range left {
+		if int64(st.op.sent) > deadline {
+			continue
+		}
+		why := ""
+		if id := p.waitsFor(st); id >= 0 {
+			why = fmt.Sprintf("it must follow #%d", len(s.steps[id].op.after)+1)
+		} else {
+			st.results(&p.states[0], s.rules, func(reply string, _ *state) { why = "the model answers " + reply })
+		}
+		lines = append(lines, fmt.Sprintf("  %v\n      %s", st.op, why))
+	}
+	return strings.Join(lines, "\n")
+}

@@ -1,0 +1,122 @@
+package mixed
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync"
+
+	"github.com/ringkv/ringkv/test/history"
+)
+
+// keyType is what a key holds. A key never changes its type.
+type keyType string
+
+const (
+	stringKey  keyType = "str"
+	counterKey keyType = "num"
+	listKey    keyType = "list"
+	setKey     keyType = "set"
+	streamKey  keyType = "stream"
+)
+
+const keyCount = 10
+
+// keyTypes are the types of a key set's keys. The keys of one type are adjacent.
+var keyTypes = [keyCount]keyType{stringKey, stringKey, stringKey, counterKey, counterKey, listKey, listKey, setKey, setKey, streamKey}
+
+// A key's name has a colon, which no other argument has, and ends with the key's index.
+func isKey(word string) bool { return strings.Contains(word, ":") }
+func indexOf(key string) int { return int(key[len(key)-1] - '0') }
+
+// A key set is retired after this many operations, or writes of unknown outcome: each of those multiplies the search.
+const (
+	maxOperations = 150
+	maxUnknown    = 2
+)
+
+// KeySet is a few keys, and the history of the operations on them. It is safe for concurrent use.
+type KeySet struct {
+	names   [keyCount]string
+	profile profile
+
+	mu         sync.Mutex
+	operations []*operation
+	unknown    int
+}
+
+// newKeySet spreads its keys over one, two or three hash tags, or gives each key a slot of its own.
+func newKeySet(name string, random *rand.Rand) *KeySet {
+	s := &KeySet{profile: newProfile(random)}
+	tags := []int{1, 2, 2, 3, 0}[random.IntN(5)]
+	for i, t := range keyTypes {
+		prefix := name
+		if tags > 0 {
+			prefix = fmt.Sprintf("{%s%c}", name, 'a'+rune(random.IntN(tags)))
+		}
+		s.names[i] = fmt.Sprintf("%s:%s%d", prefix, t, i)
+	}
+	return s
+}
+
+// Keys returns the names of the keys.
+func (s *KeySet) Keys() []string { return s.names[:] }
+
+// ReadBack returns a request that reads all keys in one transaction.
+func (s *KeySet) ReadBack(client int) *Request {
+	o := &operation{client: client, multi: true}
+	for i, key := range s.names {
+		o.calls = append(o.calls, &call{commands: [][]string{readAll(keyTypes[i], key)}})
+	}
+	return &Request{set: s, pipelines: [][]*operation{{o}}}
+}
+
+func (s *KeySet) record(operations []*operation) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.operations = append(s.operations, operations...)
+	for _, o := range operations {
+		if o.outcome == history.Unknown && o.writes() {
+			s.unknown++
+		}
+	}
+}
+
+func (s *KeySet) full() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.operations) >= maxOperations || s.unknown >= maxUnknown
+}
+
+// Clients is how many clients a workload is meant for. They are numbered from 0, and each has one request open at a time.
+const Clients = 5
+
+// Workload hands out requests on its current key set. The zero value is ready, and it is safe for concurrent use.
+type Workload struct {
+	mu     sync.Mutex
+	sets   []*KeySet // the last one is current
+	made   int       // key sets
+	serial int       // makes written values unique
+}
+
+// Next draws a client's next request.
+func (w *Workload) Next(client int, random *rand.Rand) *Request {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.sets) == 0 || w.sets[len(w.sets)-1].full() {
+		w.made++
+		w.sets = append(w.sets, newKeySet(fmt.Sprintf("m%d", w.made), random))
+	}
+	set := w.sets[len(w.sets)-1]
+	g := generator{set: set, client: client, random: random, serial: &w.serial}
+	return &Request{set: set, pipelines: g.request()}
+}
+
+// Drain returns the key sets so far. Later requests use new ones.
+func (w *Workload) Drain() []*KeySet {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	sets := w.sets
+	w.sets = nil
+	return sets
+}

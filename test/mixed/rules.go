@@ -1,0 +1,39 @@
+package mixed
+
+import (
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/ring"
+)
+
+// orderAcrossPartitions says whether ringkv promises the order of a pipeline between all its commands, as Redis does.
+// So far two writes, or two reads, may pass each other when their keys are in different partitions.
+const orderAcrossPartitions = false
+
+// Rules say what the system under test promises. The zero value fits any ringkv cluster whose nodes share a clock.
+type Rules struct {
+	// Partition returns the partition of a key at the end of the run. Partitions only split, so keys that are together
+	// then have always been. If nil, only keys of one slot are known to be together.
+	Partition func(key string) uint32
+	// ClocksDiffer allows a key that one operation saw expired to be there for a later one, which another clock judged.
+	ClocksDiffer bool
+}
+
+// ordered reports whether b must take effect after a, which precedes it in a pipeline.
+func (r Rules) ordered(a, b *operation) bool {
+	if orderAcrossPartitions || a.writes() && b.reads() || a.reads() && b.writes() {
+		return true
+	}
+	first, second := a.keys(), b.keys()
+	if a.writes() && b.writes() && slices.ContainsFunc(first, func(key string) bool { return slices.Contains(second, key) }) {
+		return true
+	}
+	return !slices.ContainsFunc(slices.Concat(first, second), func(key string) bool { return r.partition(key) != r.partition(first[0]) })
+}
+
+func (r Rules) partition(key string) uint32 {
+	if r.Partition == nil {
+		return uint32(ring.Slot([]byte(key)))
+	}
+	return r.Partition(key)
+}

@@ -1,0 +1,118 @@
+package mixed_test
+
+import (
+	"context"
+	"flag"
+	"math/rand/v2"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/localcluster"
+	"github.com/ringkv/ringkv/internal/respclient"
+	"github.com/ringkv/ringkv/test/clients"
+	"github.com/ringkv/ringkv/test/mixed"
+)
+
+var (
+	budget = flag.Duration("budget", 0, "keep each server under load for at least this long")
+	kvnode = flag.String("kvnode", "", "test this kvnode binary instead of building one")
+	port   = flag.Int("port", 0, "the first port to use; 0 finds free ones")
+)
+
+// TestRedisFitsTheModel guards against false alarms: whatever the model rejects, Redis does not do.
+func TestRedisFitsTheModel(t *testing.T) {
+	program, err := exec.LookPath("redis-server")
+	if err != nil {
+		require.Empty(t, os.Getenv("CI"), "redis-server is not installed")
+		t.Skip("install redis-server, version 7 or later")
+	}
+	at := localcluster.AddressesOf(basePort(t, 1), 0)
+	host, number, err := net.SplitHostPort(at.RESP)
+	require.NoError(t, err)
+	server := exec.CommandContext(t.Context(), program, "--bind", host, "--port", number, "--save", "", "--dir", t.TempDir())
+	require.NoError(t, server.Start())
+	t.Cleanup(func() { _ = server.Wait() }) // it is killed
+	require.Eventually(t, func() bool {
+		conn, err := respclient.Dial(t.Context(), at.RESP)
+		return err == nil && conn.Close() == nil
+	}, time.Minute, 10*time.Millisecond)
+	run(t, []localcluster.Addresses{at}, mixed.Rules{Partition: func(string) uint32 { return 0 }})
+}
+
+// TestClustersFitTheModel runs the workload at full speed and without faults, which the chaos test adds at a slower pace.
+func TestClustersFitTheModel(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts real processes")
+	}
+	binary := *kvnode
+	if binary == "" {
+		binary = filepath.Join(t.TempDir(), "kvnode")
+		out, err := exec.Command("go", "build", "-o", binary, "../../cmd/kvnode").CombinedOutput()
+		require.NoError(t, err, "%s", out)
+	}
+	for _, c := range []struct {
+		name              string
+		nodes, partitions int
+	}{{"one node", 1, 4}, {"three nodes with one partition", 3, 1}, {"three nodes with four partitions", 3, 4}} {
+		t.Run(c.name, func(t *testing.T) {
+			nodes := startCluster(t, localcluster.Options{Nodes: c.nodes, Partitions: c.partitions, Binary: binary})
+			run(t, nodes, mixed.Rules{Partition: func(key string) uint32 { return ring.Partition(ring.Slot([]byte(key)), c.partitions) }})
+		})
+	}
+}
+
+func basePort(t *testing.T, nodes int) int {
+	if *port != 0 {
+		return *port
+	}
+	base, err := localcluster.FreePort(nodes)
+	require.NoError(t, err)
+	return base
+}
+
+func startCluster(t *testing.T, o localcluster.Options) (nodes []localcluster.Addresses) {
+	o.Dir, o.Port = t.TempDir(), basePort(t, o.Nodes)
+	cluster, err := localcluster.Open(o)
+	require.NoError(t, err)
+	stopped := make(chan error)
+	go func() { stopped <- cluster.Run(t.Context()) }()
+	t.Cleanup(func() {
+		require.NoError(t, <-stopped)
+		require.NoError(t, cluster.Close())
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	status, err := cluster.WaitFor(ctx, (*localcluster.Status).Ready)
+	require.NoError(t, err)
+	for _, n := range status.Nodes {
+		nodes = append(nodes, n.Addresses)
+	}
+	return nodes
+}
+
+// run keeps the servers under load until enough operations of every kind are checked, and the budget is spent.
+func run(t *testing.T, nodes []localcluster.Addresses, rules mixed.Rules) {
+	const enough = 5000
+	began := time.Now()
+	cluster := clients.Cluster{
+		Addresses: func() []localcluster.Addresses { return nodes }, Now: func() time.Duration { return time.Since(began) }, Problem: t.Fatalf,
+	}
+	load := clients.NewMixed(cluster, rand.Uint64())
+	load.Rules = rules
+	for load.Summary.Answered < enough || len(load.Summary.Missing()) > 0 || time.Since(began) < *budget {
+		require.Less(t, time.Since(began), *budget+3*time.Minute, "%v; never worked: %q", load.Summary, load.Summary.Missing())
+		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+		load.Run(ctx)
+		cancel()
+		require.NoError(t, load.Check(t.Context()))
+	}
+	t.Log(load.Summary)
+	require.LessOrEqual(t, load.Summary.Undecided, load.Summary.Histories/10)
+}
