@@ -12,6 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
+	"github.com/ringkv/ringkv/test/mixed"
 )
 
 // Config makes a run. The same one makes the same run.
@@ -34,6 +35,8 @@ type Config struct {
 	Segment int64 `json:",omitempty"`
 	// Loads are clients beyond those that every run has; see loads.
 	Loads []string `json:",omitempty"`
+	// Mixed adds the clients of package mixed, which speak the Redis protocol.
+	Mixed bool `json:",omitempty"`
 	// Beyond lets faults take copies away that nothing can replace. What is lost stays
 	// lost then, and has to be called so.
 	Beyond bool `json:",omitempty"`
@@ -77,6 +80,7 @@ type Result struct {
 	HandedOut  int                   // calls that may wait and were told of elements
 	Blocked    []coordinator.Blocked // what the coordinator says in the end
 	Recovery   time.Duration         // from the end of the faults until all was well
+	Mixed      mixed.Summary
 	// Silence is the longest time without an answer to an operation of a kind.
 	Silence map[string]time.Duration
 }
@@ -131,6 +135,7 @@ func Run(c Config) Result {
 	w.oracle = newOracle(w)
 	w.users = &users{w: w, gone: map[string]int64{}, whole: map[string]int64{}}
 	w.waits = &waits{w: w, queues: newQueues()}
+	w.mixed = &mixedLoad{w: w}
 	w.store = &recordStore{record: &coordinator.Record{}}
 	if c.Restored {
 		w.keep()
@@ -150,6 +155,9 @@ func Run(c Config) Result {
 	if c.Cuts {
 		w.startCuts()
 	}
+	if c.Mixed {
+		w.mixed.start()
+	}
 	for _, f := range c.Faults {
 		w.at(int64(f.At), nil, func() { w.inject(f) })
 	}
@@ -157,6 +165,7 @@ func Run(c Config) Result {
 	recovery := w.heal()
 	w.clients.resting = true
 	w.runUntil(w.now + int64(25*time.Second)) // longer than any call
+	w.mixed.readBack()
 	w.oracle.look()
 	w.rest()
 	w.clients.lookAtLast()
@@ -167,12 +176,14 @@ func Run(c Config) Result {
 		w.cuts.check()
 		w.waits.check()
 		w.kept.check()
+		w.mixed.check()
 	}
 	failure, blocked := w.failure, w.blocked()
 	w.drain()
 	r := Result{
 		Config: c, Failure: failure, Trace: w.trace.Sum64(), Simulated: time.Duration(w.now), Events: w.count, Faults: w.faults, Stops: w.stops,
 		Operations: len(w.clients.ops), Checks: w.oracle.checks, LetIn: w.users.in, Refused: w.users.out, Cuts: w.cuts.made(), HandedOut: w.waits.handedOut(), Recovery: recovery, Blocked: blocked, Silence: w.clients.silence(),
+		Mixed: w.mixed.summary,
 	}
 	for _, o := range w.clients.ops {
 		if o.outcome == answered {

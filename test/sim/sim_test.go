@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/test/mixed"
 )
 
 var (
@@ -23,7 +25,7 @@ var (
 // TestClustersKeepTheirPromisesWhateverFails runs new seeds until its time is up.
 func TestClustersKeepTheirPromisesWhateverFails(t *testing.T) {
 	if *seed != 0 {
-		c := Random(*seed)
+		c := withMixed(Random(*seed))
 		c.Log = t.Output()
 		judge(t, Run(c))
 		return
@@ -36,10 +38,12 @@ func TestClustersKeepTheirPromisesWhateverFails(t *testing.T) {
 	var runs, faults, operations, checks int
 	var simulated, recovery time.Duration
 	silence := map[string]time.Duration{}
+	var mixture mixed.Summary
 	start := time.Now()
 	for ; runs == 0 || time.Since(start) < limit; runs++ {
-		r := Run(Random(first + uint64(runs)))
+		r := Run(withMixed(Random(first + uint64(runs))))
 		judge(t, r)
+		mixture.Add(r.Mixed)
 		faults, operations, checks = faults+r.Faults, operations+r.Operations, checks+r.Checks
 		simulated, recovery = simulated+r.Simulated, max(recovery, r.Recovery)
 		for kind, d := range r.Silence {
@@ -48,6 +52,7 @@ func TestClustersKeepTheirPromisesWhateverFails(t *testing.T) {
 	}
 	t.Logf("seeds %d to %d: %v simulated in %v, %d faults, %d operations, %d looks at applied entries, longest recovery %v; longest without an answer, while things failed: %v",
 		first, first+uint64(runs)-1, simulated.Round(time.Second), time.Since(start).Round(time.Second), faults, operations, checks, recovery, silence)
+	t.Logf("mixed workload: %v", mixture)
 }
 
 // judge fails the test with all that is needed to have the failure again.

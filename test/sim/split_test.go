@@ -26,5 +26,5 @@ func TestPartitionsSplitWhateverFails(t *testing.T) {
 func splitting(seed uint64) Config {
 	c := Random(seed)
 	c.Splits, c.Interval, c.Segment = true, false, 0
-	return c
+	return withMixed(c)
 }

@@ -36,6 +36,7 @@ type world struct {
 	users    *users
 	cuts     *cuts // nil: none are made
 	waits    *waits
+	mixed    *mixedLoad
 	oracle   *oracle
 	operator []*operator
 	store    *recordStore

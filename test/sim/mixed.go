@@ -1,0 +1,178 @@
+package sim
+
+import (
+	"bufio"
+	"bytes"
+	"strconv"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/node"
+	"github.com/ringkv/ringkv/internal/kv/resp"
+	"github.com/ringkv/ringkv/internal/respclient"
+	"github.com/ringkv/ringkv/test/mixed"
+)
+
+// mixedLoad runs the workload of package mixed. Unlike the other clients, these speak the Redis protocol to a real
+// server on each node, because that is where pipelines, MULTI and WATCH are implemented.
+type mixedLoad struct {
+	w        *world
+	workload mixed.Workload
+	sets     []*mixed.KeySet // when the load has ended
+	servers  map[*process]*resp.Server
+	summary  mixed.Summary
+}
+
+// The clients send at almost the same instant, once in a period: that gives many conflicts for few operations.
+const (
+	mixedPeriod = 80 * time.Millisecond
+	mixedJitter = 12 * time.Millisecond
+)
+
+func (m *mixedLoad) start() {
+	m.servers = map[*process]*resp.Server{}
+	for client := range mixed.Clients {
+		m.next(client)
+	}
+}
+
+// next schedules a client's next request.
+func (m *mixedLoad) next(client int) {
+	w := m.w
+	random := w.random("mixed client " + strconv.Itoa(client))
+	w.after(mixedPeriod-time.Duration(w.now)%mixedPeriod+between(random, 0, mixedJitter), nil, func() {
+		switch p := w.machines[random.IntN(len(w.machines))].process; {
+		case w.clients.resting:
+		case p == nil || p.node == nil:
+			m.next(client)
+		default:
+			m.send(p, m.workload.Next(client, random), func(bool) { m.next(client) })
+		}
+	})
+}
+
+// readBack reads all keys once more, when the cluster is healed and the clients rest.
+func (m *mixedLoad) readBack() {
+	m.sets = m.workload.Drain()
+	left := len(m.sets)
+	var read func(set *mixed.KeySet)
+	read = func(set *mixed.KeySet) {
+		retry := func() { m.w.after(100*time.Millisecond, nil, func() { read(set) }) }
+		p := m.w.machines[m.w.random("mixed read back").IntN(len(m.w.machines))].process
+		if p == nil || p.node == nil {
+			retry()
+			return
+		}
+		m.send(p, set.ReadBack(0), func(answered bool) {
+			if answered {
+				left--
+			} else {
+				retry()
+			}
+		})
+	}
+	for _, set := range m.sets {
+		read(set)
+	}
+	for end := m.w.now + int64(time.Minute); left > 0 && m.w.failure == nil; m.w.runUntil(m.w.now + int64(100*time.Millisecond)) {
+		if m.w.now > end {
+			m.w.fail("%d key sets of the mixed workload cannot be read from the healed cluster", left)
+		}
+	}
+}
+
+func (m *mixedLoad) check() {
+	for _, set := range m.sets {
+		if err := set.Check(mixed.Rules{Partition: m.w.partitionOf, ClocksDiffer: true}, &m.summary); err != nil {
+			m.w.fail("mixed workload: %v", err)
+			return
+		}
+	}
+}
+
+// send carries out a request on a new connection.
+func (m *mixedLoad) send(p *process, request *mixed.Request, done func(answered bool)) {
+	c := &connection{p: p, request: request, done: done}
+	pipeline := request.Send(time.Duration(m.w.now))
+	m.w.after(0, p, func() {
+		if m.servers[p] == nil {
+			m.servers[p] = resp.New(resp.Options{Backend: backend{p.node}})
+		}
+		c.session = m.servers[p].NewSession(c, func() { c.proceedIn(20 * time.Microsecond) })
+		c.send(pipeline)
+	})
+	m.w.after(between(m.w.random("mixed timeout"), 500*time.Millisecond, 7*time.Second), nil, c.close)
+}
+
+// connection is the client's end of a session.
+type connection struct {
+	p       *process
+	session *resp.Session
+	request *mixed.Request // nil after close
+	done    func(answered bool)
+}
+
+// send runs as the server's process.
+func (c *connection) send(pipeline []byte) {
+	c.session.Send(pipeline)
+	c.proceedIn(5 * time.Millisecond) // as the server's drivers do, so that early replies do not wait for late ones
+}
+
+func (c *connection) proceedIn(d time.Duration) { c.p.w.after(d, c.p, c.session.Proceed) }
+
+// Write takes replies from the server.
+func (c *connection) Write(replies []byte) (int, error) {
+	w := c.p.w
+	if c.request == nil || c.p.dead || c.p.m.fs.Stopped() {
+		return len(replies), nil
+	}
+	w.note(uint64(w.now), uint64(len(replies)))
+	in, more := bufio.NewReaderSize(bytes.NewReader(replies), len(replies)), true
+	for _, err := in.Peek(1); err == nil; _, err = in.Peek(1) {
+		var reply respclient.Reply
+		if !more || reply.Read(in) != nil {
+			w.fail("%s sent something that is no reply to a command: %q", c.p.m.name, replies)
+			return len(replies), nil
+		}
+		more = c.request.Receive(time.Duration(w.now), &reply)
+	}
+	if !more {
+		w.after(between(w.random("mixed think time"), time.Microsecond, 4*time.Millisecond), nil, c.sendNext)
+	}
+	return len(replies), nil
+}
+
+func (c *connection) sendNext() {
+	if c.request == nil {
+		return
+	}
+	if pipeline := c.request.Send(time.Duration(c.p.w.now)); pipeline != nil {
+		c.p.w.after(0, c.p, func() { c.send(pipeline) })
+	} else {
+		c.close()
+	}
+}
+
+func (c *connection) close() {
+	if c.request == nil {
+		return
+	}
+	answered := c.request.Close()
+	c.request = nil
+	c.p.w.after(0, c.p, func() { c.session.Close() })
+	c.done(answered)
+}
+
+// backend adapts a node to the Redis server. The workload needs none of the methods here.
+type backend struct{ *node.Node }
+
+// Info implements resp.Backend.
+func (backend) Info() []resp.InfoSection { return nil }
+
+// Settings implements resp.Backend.
+func (backend) Settings() []resp.Setting { return nil }
+
+// OnlyReads implements resp.Backend.
+func (backend) OnlyReads(string) bool { return false }
+
+// Copies implements resp.Backend.
+func (backend) Copies() (held, synced int) { return 1, 1 }

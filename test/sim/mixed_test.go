@@ -1,0 +1,44 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/test/mixed"
+)
+
+// withMixed adds the mixed workload to every second seed. Random does not, so that the fixed seeds of other tests stay
+// the runs that they were chosen for.
+func withMixed(c Config) Config {
+	c.Mixed = c.Seed%2 == 0 && !c.Interval // a power loss may take acknowledged writes there
+	return c
+}
+
+// TestMixedWorkloadIsStrictlySerializable runs fixed seeds without faults: the bugs between features need none.
+func TestMixedWorkloadIsStrictlySerializable(t *testing.T) {
+	var all mixed.Summary
+	for seed, partitions := range []int{1, 4, 4} {
+		c := Config{Seed: uint64(seed), Machines: 4, Partitions: partitions, Replicas: 3, Duration: 30 * time.Second, Mixed: true, Faults: []Fault{}}
+		r := Run(c)
+		if r.Failure != nil {
+			t.Errorf("seed %d: %s", seed, r.Failure.Message)
+		}
+		all.Add(r.Mixed)
+	}
+	t.Log(all)
+	require.Empty(t, all.Missing())
+	require.Zero(t, all.Undecided)
+	require.Greater(t, all.Answered, 50*(all.Refused+all.Unknown))
+}
+
+// TestMixedWorkloadRepeats fails if the Redis server brings a goroutine, a timer or a random number of its own into a run.
+func TestMixedWorkloadRepeats(t *testing.T) {
+	c := Config{Seed: 1, Machines: 4, Partitions: 4, Replicas: 3, Duration: 20 * time.Second, FaultEvery: time.Second, Mixed: true}
+	a, b := Run(c), Run(c)
+	require.Nil(t, a.Failure, "%+v", a.Failure)
+	require.Positive(t, a.Mixed.Answered)
+	require.Equal(t, a.Mixed, b.Mixed)
+	require.Equal(t, a.Trace, b.Trace)
+}
