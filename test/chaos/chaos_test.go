@@ -3,6 +3,7 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
@@ -24,10 +26,14 @@ var (
 	budget   = flag.Duration("budget", 0, "how long faults go on; 0 skips the tests that take long")
 	seedFlag = flag.Uint64("seed", 0, "decides about the faults; 0 takes a new one")
 	complete = flag.Bool("complete", false, "fail if a kind of fault never came; go on for up to twice the budget for it")
+	prebuilt = flag.String("binaries", "", "test kvnode and kvctl in this directory, an absolute path, instead of building them")
 )
 
 // folder is where a run leaves its report, its logs and its volumes.
 const folder = "../../build/chaos"
+
+// binaries returns the directory with the programs under test.
+func binaries() string { return cmp.Or(*prebuilt, filepath.Join(folder, "bin")) }
 
 // sandboxError is why there is no sandbox.
 var sandboxError error
@@ -63,7 +69,7 @@ func prepare() error {
 	if _, err := (vfs.OS{}).Lock(folder + ".lock"); err != nil {
 		return err
 	}
-	if err := os.RemoveAll(folder); err != nil {
+	if err := os.RemoveAll(folder); err != nil || *prebuilt != "" {
 		return err
 	}
 	cmd := exec.Command("go", "build", "-o", "build/chaos/bin/", "./cmd/kvnode", "./cmd/kvctl")
@@ -104,15 +110,18 @@ func (c *chaos) rounds(t *testing.T) {
 	ctx := t.Context()
 	require.NoError(t, c.start(ctx))
 	c.logf("the cluster serves")
-	c.load = clients.New(clients.Cluster{Partitions: partitions, Addresses: c.addresses, Now: c.now, Problem: c.problem}, c.seed)
+	target := clients.Cluster{Partitions: partitions, Addresses: c.addresses, Now: c.now, Problem: c.problem}
+	c.load, c.mixed = clients.New(target, c.seed), clients.NewMixed(target, c.seed)
+	c.mixed.Pause = mixedPause
 	loadCtx, stopLoad := context.WithCancel(ctx)
-	loaded := make(chan struct{})
-	go func() { defer close(loaded); c.load.Run(loadCtx) }()
+	var loaded sync.WaitGroup
+	loaded.Go(func() { c.load.Run(loadCtx) })
+	loaded.Go(func() { c.mixed.Run(loadCtx) })
 	require.NoError(t, c.scaleUp())
 	for number := 1; c.goesOn() && c.round(ctx, number); number++ {
 	}
 	stopLoad()
-	<-loaded
+	loaded.Wait()
 	for _, k := range c.owed() {
 		if *complete {
 			c.problem("the fault %q never came", k.name)
@@ -129,8 +138,10 @@ func (c *chaos) goesOn() bool {
 func newChaos(t *testing.T) *chaos {
 	dir, err := filepath.Abs(folder)
 	require.NoError(t, err)
+	programs, err := filepath.Abs(binaries())
+	require.NoError(t, err)
 	c := &chaos{
-		seed: *seedFlag, dir: dir, binaries: filepath.Join(dir, "bin"), counts: map[string]int{}, numbers: map[int]bool{}, states: map[stateKey]string{},
+		seed: *seedFlag, dir: dir, binaries: programs, counts: map[string]int{}, numbers: map[int]bool{}, states: map[stateKey]string{},
 		began: time.Now(), print: func(line string) { fmt.Println(line) },
 	}
 	if c.seed == 0 {
@@ -160,6 +171,12 @@ func (c *chaos) finish(t *testing.T, usage string) {
 	if len(c.problems) == 0 {
 		if err := c.load.ReadBack(ctx); err != nil {
 			c.problem("%v", err)
+		}
+		if err := c.mixed.Check(ctx); err != nil {
+			c.problem("%v", err)
+		}
+		if missing := c.mixed.Summary.Missing(); *complete && len(missing) > 0 {
+			c.problem("the mixed workload never succeeded with %q", missing)
 		}
 		if err := c.awaitEqual(ctx); err != nil {
 			c.problem("%v", err)

@@ -26,6 +26,8 @@ const (
 	// compaction makes snapshots of what is small: each partition gets its next one
 	// after some seconds of load.
 	compaction = 300
+	// mixedPause is the mean time between two requests of a client of the mixed workload.
+	mixedPause = 25 * time.Millisecond
 )
 
 // chaos is one run.
@@ -41,6 +43,7 @@ type chaos struct {
 
 	coordinator program
 	load        *clients.Load
+	mixed       *clients.Mixed
 	usage       []usage // of a soak, one for each round
 	gentle      bool    // a soak: the first machines' processes are left alone, and stay
 

@@ -31,6 +31,7 @@ func (c *chaos) report(judged clients.Judged, usage string) string {
 			line("```\n%s\n```\n", p)
 		}
 	}
+	line("Mixed workload: %v.\n", c.mixed.Summary)
 	var faults []string
 	for _, fault := range allKinds {
 		if fault.mayCome(c.means, c.gentle) {

@@ -38,6 +38,10 @@ func (c *chaos) round(ctx context.Context, number int) bool {
 		m.spoilt.Store(false)
 		m.failing.Store(false)
 	}
+	if err := c.mixed.Check(ctx); err != nil {
+		c.problem("%v", err)
+		return false
+	}
 	c.compare(ctx)
 	if c.gentle {
 		if err := c.load.Forget(ctx); err != nil {

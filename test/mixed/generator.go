@@ -42,7 +42,9 @@ type generator struct {
 
 func (g *generator) chance(percent int) bool { return g.random.IntN(100) < percent }
 
-func (g *generator) oneOf(commands ...[]string) []string { return commands[g.random.IntN(len(commands))] }
+func (g *generator) oneOf(commands ...[]string) []string {
+	return commands[g.random.IntN(len(commands))]
+}
 
 func (g *generator) key() string {
 	keys := g.set.profile.keys

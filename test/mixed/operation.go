@@ -122,6 +122,18 @@ func (o *operation) keys() (keys []string) {
 	return keys
 }
 
+// declaredKeys returns the keys that the server can see without running a script.
+func (o *operation) declaredKeys() (keys []string) {
+	for _, c := range o.calls {
+		if c.script != nil {
+			keys = append(keys, c.script.declared...)
+		} else {
+			keys = append(keys, c.keys()...)
+		}
+	}
+	return keys
+}
+
 // plain returns the command of an operation that is neither a script nor a MULTI, or else nil.
 func (o *operation) plain() []string {
 	if o.multi || o.calls[0].script != nil {
@@ -136,11 +148,6 @@ func isWrite(command []string) bool { return !slices.Contains(readCommands, comm
 
 func (o *operation) writes() bool {
 	return slices.ContainsFunc(o.calls, func(c *call) bool { return slices.ContainsFunc(c.commands, isWrite) })
-}
-
-// reads reports whether the server can tell that the operation only reads. It cannot always tell for EVAL.
-func (o *operation) reads() bool {
-	return !o.writes() && !slices.ContainsFunc(o.calls, func(c *call) bool { return c.script != nil && !c.script.readOnly })
 }
 
 func blocks(command []string) bool {

@@ -7,7 +7,8 @@ import (
 )
 
 // orderAcrossPartitions says whether ringkv promises the order of a pipeline between all its commands, as Redis does.
-// So far two writes, or two reads, may pass each other when their keys are in different partitions.
+// So far it does when all keys of two commands are in one partition, and when they declare the same key and one of
+// them writes.
 const orderAcrossPartitions = false
 
 // Rules say what the system under test promises. The zero value fits any ringkv cluster whose nodes share a clock.
@@ -21,14 +22,10 @@ type Rules struct {
 
 // ordered reports whether b must take effect after a, which precedes it in a pipeline.
 func (r Rules) ordered(a, b *operation) bool {
-	if orderAcrossPartitions || a.writes() && b.reads() || a.reads() && b.writes() {
-		return true
-	}
-	first, second := a.keys(), b.keys()
-	if a.writes() && b.writes() && slices.ContainsFunc(first, func(key string) bool { return slices.Contains(second, key) }) {
-		return true
-	}
-	return !slices.ContainsFunc(slices.Concat(first, second), func(key string) bool { return r.partition(key) != r.partition(first[0]) })
+	keys := slices.Concat(a.keys(), b.keys())
+	onePartition := !slices.ContainsFunc(keys, func(key string) bool { return r.partition(key) != r.partition(keys[0]) })
+	sameKey := slices.ContainsFunc(a.declaredKeys(), func(key string) bool { return slices.Contains(b.declaredKeys(), key) })
+	return orderAcrossPartitions || onePartition || sameKey && (a.writes() || b.writes())
 }
 
 func (r Rules) partition(key string) uint32 {

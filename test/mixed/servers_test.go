@@ -5,7 +5,6 @@ import (
 	"flag"
 	"math/rand/v2"
 	"net"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -18,6 +17,7 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/test/clients"
 	"github.com/ringkv/ringkv/test/mixed"
+	"github.com/ringkv/ringkv/test/need"
 )
 
 var (
@@ -28,11 +28,7 @@ var (
 
 // TestRedisFitsTheModel guards against false alarms: whatever the model rejects, Redis does not do.
 func TestRedisFitsTheModel(t *testing.T) {
-	program, err := exec.LookPath("redis-server")
-	if err != nil {
-		require.Empty(t, os.Getenv("CI"), "redis-server is not installed")
-		t.Skip("install redis-server, version 7 or later")
-	}
+	program := need.Program(t, "redis-server", "redis-server")
 	at := localcluster.AddressesOf(basePort(t, 1), 0)
 	host, number, err := net.SplitHostPort(at.RESP)
 	require.NoError(t, err)

@@ -1,0 +1,112 @@
+//go:build linux
+
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/localcluster"
+	"github.com/ringkv/ringkv/test/pressure"
+)
+
+const mebi = 1 << 20
+
+// TestLimitsHoldUnderPressure fills clusters of unequal nodes, and holds them near their limits. It fails on a false
+// refusal, and on resident memory above a pod's limit.
+func TestLimitsHoldUnderPressure(t *testing.T) {
+	if *budget == 0 {
+		t.Skip("takes long: run make limits")
+	}
+	// 1 GiB is the smallest volume that the manual allows. It is meant for 341 MiB of data, and a pod of 448 MiB for 336.
+	memoryFirst := []podSize{{memory: 1024 * mebi}, {memory: 640 * mebi, disk: 1024 * mebi}, {memory: 448 * mebi}}
+	diskFirst := []podSize{{memory: 2048 * mebi}, {memory: 1280 * mebi}, {memory: 1536 * mebi, disk: 1024 * mebi}}
+	shapes := []struct {
+		name       string
+		sizes      []podSize
+		partitions int
+	}{{"memory-1", memoryFirst, 1}, {"memory-8", memoryFirst, 8}, {"disk-1", diskFirst, 1}, {"disk-8", diskFirst, 8}}
+	for _, shape := range shapes {
+		t.Run(shape.name, func(t *testing.T) {
+			pods := startPods(t, shape.name, shape.sizes, shape.partitions)
+			pressurize(t, pods, *budget/time.Duration(len(shapes)))
+		})
+	}
+}
+
+// pressurize goes through cycles from a refusal to steady load, with the steady load for d in all.
+func pressurize(t *testing.T, pods []*pod, d time.Duration) {
+	c := pressure.Cluster{MemoryLimit: pods[0].memoryLimit(), Problem: t.Errorf}
+	for _, p := range pods {
+		c.Addresses = append(c.Addresses, p.at.RESP)
+		c.MemoryLimit, c.Volume = min(c.MemoryLimit, p.memoryLimit()), max(c.Volume, p.disk) // one pod has a small volume
+	}
+	ctx, load := t.Context(), pressure.New(c)
+	after := func(phase string) {
+		line := ""
+		for _, p := range pods {
+			peak, err := p.takePeak()
+			require.NoError(t, err)
+			line += fmt.Sprintf(" %s %d of %d MiB;", p.name, peak/mebi, p.memory/mebi)
+			if peak > p.memory {
+				t.Errorf("%s: %s had %d MiB resident in a pod of %d MiB", phase, p.name, peak/mebi, p.memory/mebi)
+			}
+		}
+		t.Logf("%s: peaks:%s %v", phase, line, load)
+	}
+	cycles := 1 + d/time.Minute
+	for range cycles {
+		require.NoError(t, load.Fill(ctx))
+		after("fill")
+		require.NoError(t, load.Shrink(ctx))
+		after("delete")
+		load.Hold(ctx, d/cycles/2, pressure.Overwrites)
+		after("overwrites")
+		load.Hold(ctx, d/cycles/2, pressure.Overwrites, pressure.Expiry, pressure.LargeReplies)
+		after("overwrites, expiry and large replies")
+		load.Overreach(ctx)
+		after("huge requests")
+		if t.Failed() {
+			return
+		}
+	}
+}
+
+// startPods starts a cluster in which every node has every key.
+func startPods(t *testing.T, name string, sizes []podSize, partitions int) (pods []*pod) {
+	dir, err := filepath.Abs(filepath.Join(folder, name))
+	require.NoError(t, err)
+	if m := findMeans(sandboxError, filepath.Join(dir, "try")); m.noSandbox+m.noTmpfs != "" {
+		require.False(t, *complete, "with -complete the test must be able to mount a tmpfs: %s", m.noSandbox+m.noTmpfs)
+		t.Skipf("needs root or user namespaces, to mount a small volume: %s", m.noSandbox+m.noTmpfs)
+	}
+	base, err := localcluster.FreePort(len(sizes))
+	require.NoError(t, err)
+	o := localcluster.Options{Dir: filepath.Join(dir, "coordinator"), ReplicationFactor: len(sizes), Partitions: partitions}
+	for i, size := range sizes {
+		at := localcluster.AddressesOf(base, i)
+		p, err := startPod(filepath.Join(binaries(), "kvnode"), filepath.Join(dir, namespace(i+1)), at, size, func(how string) { t.Error(how) })
+		require.NoError(t, err)
+		t.Cleanup(func() { assert.NoError(t, p.remove()) })
+		pods, o.Seeds = append(pods, p), append(o.Seeds, localcluster.NewNode{Name: p.name, Address: at.Peer})
+	}
+	cluster, err := localcluster.Open(o)
+	require.NoError(t, err)
+	stopped := make(chan error)
+	go func() { stopped <- cluster.Run(t.Context()) }()
+	t.Cleanup(func() {
+		assert.NoError(t, <-stopped)
+		assert.NoError(t, cluster.Close())
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), wholeLimit)
+	defer cancel()
+	_, err = cluster.WaitFor(ctx, (*localcluster.Status).Ready)
+	require.NoError(t, err)
+	return pods
+}

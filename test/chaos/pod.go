@@ -1,0 +1,89 @@
+//go:build linux
+
+package chaos
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/ringkv/ringkv/internal/localcluster"
+)
+
+// pod is a node with the settings that it chooses in a container with a memory limit. No cgroup enforces the limit: the
+// test compares the peak of the resident memory with it.
+type pod struct {
+	program
+	podSize
+	at     localcluster.Addresses
+	volume string
+}
+
+// podSize is in bytes.
+type podSize struct {
+	memory int64
+	disk   int64 // 0: a directory on the machine's disk
+}
+
+func (s podSize) memoryLimit() int64 { return s.memory / 4 * 3 }
+
+// startPod starts a node in a new directory. died is told if the process ends by itself.
+func startPod(binary, dir string, at localcluster.Addresses, size podSize, died func(string)) (*pod, error) {
+	p := &pod{podSize: size, at: at, volume: filepath.Join(dir, "volume")}
+	if err := os.MkdirAll(p.volume, 0o755); err != nil {
+		return nil, err
+	}
+	if size.disk > 0 {
+		if err := unix.Mount("tmpfs", p.volume, "tmpfs", 0, fmt.Sprint("size=", size.disk)); err != nil {
+			return nil, fmt.Errorf("mount %s: %w", p.volume, err)
+		}
+	}
+	port := func(at string) string { _, port, _ := net.SplitHostPort(at); return port }
+	p.name, p.logFile = filepath.Base(dir), filepath.Join(dir, "node.log")
+	p.launch = func(start func() error) error { return start() }
+	p.died = func(how string) {
+		died(fmt.Sprintf("%s ended by itself (%s): %s", p.name, how, lastLines(p.logFile, 5)))
+	}
+	p.args = []string{
+		"env", fmt.Sprint("GOMEMLIMIT=", size.memory/10*9),
+		binary, "--name", p.name, "--dir", filepath.Join(p.volume, "data"), "--bind", "127.0.0.1",
+		"--memory-limit", fmt.Sprint(size.memoryLimit()), "--resp-port", port(at.RESP), "--cluster-port", port(at.Cluster),
+		"--http-port", port(at.HTTP), "--peer-port", port(at.Peer), "--metrics-port", port(at.Metrics),
+	}
+	return p, p.run()
+}
+
+// takePeak returns the most resident memory since the last call, in bytes.
+func (p *pod) takePeak() (int64, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.cmd == nil {
+		return 0, fmt.Errorf("%s does not run", p.name)
+	}
+	proc := fmt.Sprintf("/proc/%d/", p.cmd.Process.Pid)
+	status, err := os.ReadFile(proc + "status")
+	if err != nil {
+		return 0, err
+	}
+	_, rest, _ := strings.Cut(string(status), "VmHWM:")
+	number, _, _ := strings.Cut(rest, "kB")
+	peak, err := strconv.ParseInt(strings.TrimSpace(number), 10, 64)
+	_ = os.WriteFile(proc+"clear_refs", []byte("5"), 0) // resets the peak; if it fails, later ones include this one
+	return peak << 10, err
+}
+
+// remove kills the node and deletes its volume. Its log stays.
+func (p *pod) remove() error {
+	err := p.close(syscall.SIGKILL)
+	if p.disk > 0 {
+		err = errors.Join(err, unix.Unmount(p.volume, unix.MNT_DETACH))
+	}
+	return errors.Join(err, os.RemoveAll(p.volume))
+}

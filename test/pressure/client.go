@@ -1,0 +1,103 @@
+package pressure
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/respclient"
+)
+
+// requestTimeout is generous: the load saturates the machine, and is not about speed.
+const requestTimeout = time.Minute
+
+// client is one connection, which is opened when it is needed.
+type client struct {
+	load    *Load
+	address string
+	conn    *respclient.Conn
+	out     []byte
+	reply   respclient.Reply
+}
+
+// result is what the replies to a pipeline came to. Each field is the first of its kind, or empty.
+type result struct {
+	transient string // an error that an election or an overloaded machine explains
+	refusal   string // any other error
+	damaged   string // a key whose value is missing or not its own
+}
+
+// do sends a pipeline and reads all its replies.
+func (c *client) do(ctx context.Context, commands [][]string) (r result, err error) {
+	defer func() {
+		if err != nil {
+			c.close()
+		}
+	}()
+	if c.conn == nil {
+		if c.conn, err = respclient.Dial(ctx, c.address); err != nil {
+			return r, err
+		}
+	}
+	c.out = c.out[:0]
+	var keys []string // whose values the next replies have
+	for _, command := range commands {
+		c.out = respclient.AppendCommand(c.out, command...)
+	}
+	if err = c.conn.SetDeadline(time.Now().Add(requestTimeout)); err != nil {
+		return r, err
+	}
+	if err = c.conn.Write(c.out); err != nil {
+		return r, err
+	}
+	c.load.written.Add(int64(len(c.out)))
+	for _, command := range commands {
+		if command[0] == "GET" || command[0] == "MGET" {
+			keys = append(keys, command[1:]...)
+		}
+		if err = c.conn.Read(&c.reply); err != nil {
+			return r, err
+		}
+		if string(c.reply.Text) == "QUEUED" {
+			continue
+		}
+		if c.reply.Kind == respclient.Array {
+			for i := range c.reply.Elements {
+				c.take(&r, &c.reply.Elements[i], keys[i:])
+			}
+		} else {
+			c.take(&r, &c.reply, keys)
+		}
+		keys = keys[:0]
+	}
+	return r, nil
+}
+
+// take counts a reply. If there are keys, it should be the value of the first one.
+func (c *client) take(r *result, reply *respclient.Reply, keys []string) {
+	if reply.Kind == respclient.Failure {
+		text := strings.TrimPrefix(string(reply.Text), "EXECABORT Transaction discarded because of: ")
+		if code, _, _ := strings.Cut(text, " "); slices.Contains([]string{"CLUSTERDOWN", "LOADING", "TRYAGAIN", "UNKNOWNRESULT"}, code) {
+			c.load.transient.Add(1)
+			r.transient = cmp.Or(r.transient, text)
+		} else {
+			r.refusal = cmp.Or(r.refusal, text)
+		}
+		return
+	}
+	c.load.succeeded.Add(1)
+	c.load.read.Add(int64(len(reply.Text)))
+	if len(keys) > 0 && !bytes.HasPrefix(reply.Text, []byte(keys[0]+"x")) {
+		r.damaged = cmp.Or(r.damaged, keys[0])
+	}
+}
+
+func (c *client) close() {
+	if c.conn != nil {
+		_ = c.conn.Close() // nothing more is expected of it
+		c.conn = nil
+	}
+}

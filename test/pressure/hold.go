@@ -1,0 +1,120 @@
+package pressure
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"sync"
+	"time"
+)
+
+// Activity is a kind of client. None adds more than a few percent to the live data, so none may be refused.
+type Activity struct {
+	name string
+	next func(l *Load, random *rand.Rand) [][]string
+}
+
+// The activities.
+var (
+	Overwrites   = Activity{"an overwrite", (*Load).overwrites}
+	Expiry       = Activity{"a write of an expiring key", (*Load).expiringWrites}
+	LargeReplies = Activity{"a read of 16 MB", func(l *Load, random *rand.Rand) [][]string { return l.reads(random, random.IntN(3), 160) }}
+)
+
+// overwrites vary the lengths a little, so that values cannot simply be replaced in place.
+func (l *Load) overwrites(random *rand.Rand) (commands [][]string) {
+	for range 64 {
+		i := random.IntN(l.keys)
+		commands = append(commands, set(i, valueSize(i)-random.IntN(valueSize(i)/20)))
+	}
+	return commands
+}
+
+// expiringWrites are those of a rate limiter or a cache: many small keys that nothing reads or deletes.
+func (l *Load) expiringWrites(*rand.Rand) (commands [][]string) {
+	for range 500 {
+		commands = append(commands, []string{"SET", "expiring" + strconv.FormatInt(l.expiring.Add(1), 10), padding[:200], "PX", "100"})
+	}
+	return commands
+}
+
+// The ways to ask for many values at once.
+const (
+	byMGET = iota
+	byMULTI
+	byPipeline
+)
+
+// reads asks for n of the largest values.
+func (l *Load) reads(random *rand.Rand, way, n int) (commands [][]string) {
+	mget := []string{"MGET"}
+	for range n {
+		k := key((1+random.IntN(l.keys/len(valueSizes)))*len(valueSizes) - 1)
+		mget, commands = append(mget, k), append(commands, []string{"GET", k})
+	}
+	switch way {
+	case byMGET:
+		return [][]string{mget}
+	case byMULTI:
+		return append(append([][]string{{"MULTI"}}, commands...), []string{"EXEC"})
+	}
+	return commands
+}
+
+// Hold runs a client of each activity on each node for a time. Nothing may be refused.
+func (l *Load) Hold(ctx context.Context, d time.Duration, activities ...Activity) {
+	succeeded, transient := l.succeeded.Load(), l.transient.Load()
+	var all sync.WaitGroup
+	end := time.Now().Add(d)
+	for _, address := range l.cluster.Addresses {
+		for _, a := range activities {
+			all.Go(func() {
+				c, random := client{load: l, address: address}, rand.New(rand.NewPCG(rand.Uint64(), 0))
+				defer c.close()
+				for ctx.Err() == nil && time.Now().Before(end) {
+					r, ok := l.attempt(ctx, &c, a.name, a.next(l, random))
+					if r.refusal != "" {
+						l.problem(a.name+" was refused", r.refusal)
+					}
+					if !ok || r.refusal != "" {
+						return
+					}
+				}
+			})
+		}
+	}
+	all.Wait()
+	// A cluster that lets writes time out has refused them, too.
+	if succeeded, transient = l.succeeded.Load()-succeeded, l.transient.Load()-transient; transient > succeeded/4 {
+		l.problem("the cluster hardly serves", fmt.Sprintf("%d commands failed transiently, and %d succeeded", transient, succeeded))
+	}
+}
+
+// Overreach asks each node for as much as the smallest one may hold, in each of the three ways. One reply of that size may
+// be refused with an error. A pipeline must be answered, because its replies can be made one after the other.
+func (l *Load) Overreach(ctx context.Context) {
+	random := rand.New(rand.NewPCG(rand.Uint64(), 0))
+	for way, name := range []string{byMGET: "a huge MGET", byMULTI: "a huge MULTI", byPipeline: "a huge pipeline"} {
+		for _, address := range l.cluster.Addresses {
+			c := client{load: l, address: address}
+			r, _ := l.attempt(ctx, &c, name, l.reads(random, way, int(l.cluster.MemoryLimit)/len(padding)))
+			if way == byPipeline && r.refusal != "" {
+				l.problem(name+" was refused", r.refusal)
+			}
+			c.close()
+		}
+	}
+}
+
+// attempt sends commands, and reports lost connections and wrong values.
+func (l *Load) attempt(ctx context.Context, c *client, name string, commands [][]string) (r result, ok bool) {
+	r, err := c.do(ctx, commands)
+	if err != nil {
+		l.problem(name+" got no answer", fmt.Sprintf("%s: %v", c.address, err))
+	}
+	if r.damaged != "" {
+		l.problem("a value is missing or wrong", r.damaged)
+	}
+	return r, err == nil
+}

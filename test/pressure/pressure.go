@@ -1,0 +1,164 @@
+// Package pressure is a load that fills a cluster and then holds it near its limits, with overwrites, expiring keys and
+// large replies. It keeps its own account of the live data, by the sizing rules of the manual, and so can tell a
+// justified refusal from a false one. Every node must have a replica of every key.
+package pressure
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Cluster is what the load has to know about the cluster.
+type Cluster struct {
+	Addresses []string // of the plain Redis ports
+	// MemoryLimit is the smallest --memory-limit, and Volume the size of the smallest volume, in bytes. Volume is 0 if
+	// all are large.
+	MemoryLimit, Volume int64
+	// Problem is told of every broken promise, on any goroutine.
+	Problem func(format string, args ...any)
+}
+
+// The sizing rules of docs/operate/size.md.
+const (
+	keyOverhead  = 50 // bytes
+	volumeFactor = 3  // times the data
+)
+
+// Shares of the memory limit, in percent. The rule for memory is an estimate, so a refusal is allowed a little early.
+const (
+	mayRefuseFrom = 88
+	mustRefuseBy  = 108
+	heldAt        = 80
+)
+
+// valueSizes are the sizes of the keys' values, in turn. The last ones make the large replies.
+var valueSizes = [...]int{100, 100, 1000, 1000, 1000, 4000, 16_000, 100_000}
+
+var padding = strings.Repeat("x", valueSizes[len(valueSizes)-1])
+
+func key(i int) string { return "key" + strconv.Itoa(i) }
+
+func valueSize(i int) int { return valueSizes[i%len(valueSizes)] }
+
+// set returns a command that stores a value which begins with its key's name.
+func set(i, size int) []string { return []string{"SET", key(i), key(i) + padding[:size-len(key(i))]} }
+
+func footprint(i int) int64 { return int64(len(key(i)) + valueSize(i) + keyOverhead) }
+
+// Load is the clients and their account of the data. Its methods are the phases of a run, called one at a time.
+type Load struct {
+	cluster Cluster
+	keys    int   // the keys 0 to keys-1 exist
+	live    int64 // their footprint
+
+	succeeded, transient atomic.Int64 // commands
+	written, read        atomic.Int64 // bytes
+	expiring             atomic.Int64 // keys, ever
+
+	reported sync.Map // kinds of problem: each is reported once
+}
+
+// New returns a load for an empty cluster.
+func New(cluster Cluster) *Load { return &Load{cluster: cluster} }
+
+func (l *Load) problem(kind, detail string) {
+	if _, again := l.reported.LoadOrStore(kind, true); !again {
+		l.cluster.Problem("%s, with %d MiB of live data (%d %% of the memory limit): %s",
+			kind, l.live>>20, 100*l.live/l.cluster.MemoryLimit, detail)
+	}
+}
+
+// batchKeys is how many keys Fill and Shrink send at once: about 2 MiB.
+const batchKeys = 128
+
+// Fill adds keys until the cluster refuses one. That must happen neither well before a limit nor well after it.
+func (l *Load) Fill(ctx context.Context) error {
+	for turn := 0; ; turn++ {
+		var batch [][]string
+		for i := l.keys; i < l.keys+batchKeys; i++ {
+			batch = append(batch, set(i, valueSize(i)))
+		}
+		refusal, err := l.insist(ctx, turn, batch)
+		if err != nil {
+			return fmt.Errorf("fill at %d MiB: %w", l.live>>20, err)
+		}
+		for range batchKeys { // also after a refusal: some of them may exist, and Shrink deletes these first
+			l.live += footprint(l.keys)
+			l.keys++
+		}
+		switch {
+		case strings.HasPrefix(refusal, "OOM") && 100*l.live >= mayRefuseFrom*l.cluster.MemoryLimit,
+			strings.HasPrefix(refusal, "DISKFULL") && l.cluster.Volume > 0 && volumeFactor*l.live >= l.cluster.Volume:
+			return nil
+		case refusal != "":
+			l.problem("a new key was refused", refusal)
+			return nil
+		case 100*l.live > mustRefuseBy*l.cluster.MemoryLimit, l.cluster.Volume > 0 && l.live > l.cluster.Volume:
+			l.problem("writes are accepted beyond the limits of the smallest node", "no refusal")
+			return nil
+		}
+	}
+}
+
+// recoveryLimit is how long a full volume may take to accept writes after deletes: it needs a snapshot first.
+const recoveryLimit = time.Minute
+
+// Shrink deletes keys until the data fits the manual's sizing rules. Deletes must work on a full cluster, and make room.
+func (l *Load) Shrink(ctx context.Context) error {
+	target := l.cluster.MemoryLimit * heldAt / 100
+	if l.cluster.Volume > 0 {
+		target = min(target, l.cluster.Volume/volumeFactor*95/100)
+	}
+	for turn, first := 0, true; first || l.live > target; turn, first = turn+1, false {
+		var batch [][]string
+		for range batchKeys {
+			l.keys--
+			l.live -= footprint(l.keys)
+			batch = append(batch, []string{"DEL", key(l.keys)})
+		}
+		if refusal, err := l.insist(ctx, turn, batch); err != nil {
+			return fmt.Errorf("delete at %d MiB: %w", l.live>>20, err)
+		} else if refusal != "" {
+			return fmt.Errorf("a delete was refused: %s", refusal)
+		}
+	}
+	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
+		refusal, err := l.insist(ctx, 0, [][]string{set(0, valueSize(0))})
+		if err != nil || refusal == "" {
+			return err
+		}
+		if time.Since(began) > recoveryLimit {
+			return fmt.Errorf("%v after deleting down to %d MiB, writes are still refused: %s", recoveryLimit, l.live>>20, refusal)
+		}
+	}
+}
+
+// insist sends idempotent commands until none of them fails transiently, and returns the first refusal among the replies.
+func (l *Load) insist(ctx context.Context, turn int, commands [][]string) (refusal string, err error) {
+	for began := time.Now(); ctx.Err() == nil && time.Since(began) < requestTimeout; turn++ {
+		c := client{load: l, address: l.cluster.Addresses[turn%len(l.cluster.Addresses)]}
+		var r result
+		r, err = c.do(ctx, commands)
+		c.close()
+		if err == nil && r.transient == "" {
+			return r.refusal, nil
+		}
+		if err == nil {
+			err = fmt.Errorf("%s answers %s", c.address, r.transient)
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	return "", cmp.Or(err, ctx.Err())
+}
+
+// String says what the load has done so far.
+func (l *Load) String() string {
+	return fmt.Sprintf("%d MiB live; %d MiB written, %d MiB read, %d expiring keys; %d commands succeeded, %d failed transiently",
+		l.live>>20, l.written.Load()>>20, l.read.Load()>>20, l.expiring.Load(), l.succeeded.Load(), l.transient.Load())
+}
