@@ -95,7 +95,7 @@ func (m *mixedLoad) send(p *process, request *mixed.Request, done func(answered 
 	pipeline := request.Send(time.Duration(m.w.now))
 	m.w.after(0, p, func() {
 		if m.servers[p] == nil {
-			m.servers[p] = resp.New(resp.Options{Backend: backend{p.node}})
+			m.servers[p] = resp.New(resp.Options{Backend: backend{p.node}, Budget: p.node.Budget()})
 		}
 		c.session = m.servers[p].NewSession(c, func() { c.proceedIn(20 * time.Microsecond) })
 		c.send(pipeline)

@@ -66,6 +66,7 @@ type conn struct {
 	server *Server
 	driver driver
 	wire   wire
+	inline bool // every call is submitted on the driver's goroutine: see Session
 	id     uint64
 	remote string
 	local  string

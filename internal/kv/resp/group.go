@@ -241,7 +241,7 @@ func (c *conn) execute() bool {
 // submit gives calls to the backend.
 func (c *conn) submit(calls []*command.Call) {
 	c.open.Add(int32(len(calls)))
-	if last := calls[len(calls)-1].Spec; last.HasKeys() && last.Flags&command.Heavy == 0 {
+	if last := calls[len(calls)-1].Spec; c.inline || last.HasKeys() && last.Flags&command.Heavy == 0 {
 		c.driver.submit(calls)
 	} else { // it may look at a lot, and other connections need not wait for that
 		go c.server.options.Backend.Submit(slices.Clone(calls))
