@@ -36,7 +36,7 @@ func (s *KeySet) Check(rules Rules, summary *Summary) error {
 	}
 	switch unordered := newSearch(s, rules, func(_, _ *operation) bool { return false }); unordered.run() {
 	case history.Linearizable:
-		return fmt.Errorf("the commands of a pipeline took effect out of order\n%s", ordered.explain())
+		return fmt.Errorf("the commands of a pipeline took effect out of order\n%s", ordered.explainOrder())
 	case history.Illegal:
 		return fmt.Errorf("the history is not strictly serializable, even if pipelines may be reordered\n%s", unordered.explain())
 	}
@@ -153,36 +153,4 @@ func (s *search) extend(p *prefix, st *step) *prefix {
 		s.furthest = next
 	}
 	return next
-}
-
-// explain shows the end of the longest valid order, and why no step can follow it.
-func (s *search) explain() string {
-	const shown = 14
-	var lines []string
-	p := s.furthest
-	for q := p; q.last != nil && len(lines) < shown; q = q.before {
-		lines = append(lines, "  "+q.last.op.String())
-	}
-	lines = append(lines, fmt.Sprintf("The longest valid order has %d of %d steps (#n is the position in a pipeline). It ends with:",
-		p.answered, len(s.steps)))
-	slices.Reverse(lines)
-	lines = append(lines, "That leaves "+p.states[0].describe(&s.set.names)+". None of these can come next:")
-	left := slices.DeleteFunc(slices.Clone(s.steps), func(st *step) bool { return p.placed.Bit(st.id) == 1 })
-	deadline := int64(math.MaxInt64)
-	for _, st := range left {
-		deadline = min(deadline, st.deadline())
-	}
-	for _, st := range left {
-		if int64(st.op.sent) > deadline {
-			continue
-		}
-		why := ""
-		if id := p.waitsFor(st); id >= 0 {
-			why = fmt.Sprintf("it must follow #%d", len(s.steps[id].op.after)+1)
-		} else {
-			st.results(&p.states[0], s.rules, func(reply string, _ *state) { why = "the model answers " + reply })
-		}
-		lines = append(lines, fmt.Sprintf("  %v\n      %s", st.op, why))
-	}
-	return strings.Join(lines, "\n")
 }

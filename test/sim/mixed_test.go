@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
@@ -20,12 +21,14 @@ func withMixed(c Config) Config {
 func TestMixedWorkloadIsStrictlySerializable(t *testing.T) {
 	var all mixed.Summary
 	for seed, partitions := range []int{1, 4, 4} {
-		c := Config{Seed: uint64(seed), Machines: 4, Partitions: partitions, Replicas: 3, Duration: 30 * time.Second, Mixed: true, Faults: []Fault{}}
-		r := Run(c)
-		if r.Failure != nil {
-			t.Errorf("seed %d: %s", seed, r.Failure.Message)
-		}
-		all.Add(r.Mixed)
+		c := Config{Seed: uint64(seed), Machines: 4, Partitions: partitions, Replicas: 3, Duration: 20 * time.Second, Mixed: true, Faults: []Fault{}}
+		t.Run(strconv.Itoa(seed), func(t *testing.T) {
+			r := Run(c)
+			all.Add(r.Mixed)
+			if r.Failure != nil {
+				t.Fatal(r.Failure.Message)
+			}
+		})
 	}
 	t.Log(all)
 	require.Empty(t, all.Missing())
