@@ -51,6 +51,9 @@ func (n *Node) Submit(calls []*command.Call) {
 		}
 	}
 	b.send()
+	if b.wide != nil {
+		b.wide.answered()
+	}
 }
 
 // start sends a call, or each of its parts, to its partition, or adds it to the batch.

@@ -8,14 +8,16 @@ import (
 
 // wideWrites keeps the order of the writes of one Submit where some of them are transactions over several
 // partitions, which take more than one step: a later write of the same key waits until all of those are
-// answered, and whatever follows it in turn. Those of the next Submit come later anyway.
+// answered, and so does whatever follows it in turn, by key or on its connection.
+// Those of the next Submit come later anyway.
 type wideWrites struct {
 	node *Node
 
-	mu     sync.Mutex
-	open   int                 // transactions that are not answered
-	keys   map[string]struct{} // of them, and of those behind them
-	behind []*command.Call
+	mu      sync.Mutex
+	open    int                      // transactions that are not answered, and the Submit itself until it has seen all its calls
+	keys    map[string]struct{}      // of them, and of those behind them
+	clients map[*command.Client]bool // of those behind them
+	behind  []*command.Call
 }
 
 // noteWide notes that such a write begins, and returns what is to be called when it is answered.
@@ -24,7 +26,7 @@ func (b *batch) noteWide(c *command.Call) (answered func()) {
 		return func() {} // nothing follows
 	}
 	if b.wide == nil {
-		b.wide = &wideWrites{node: b.node, keys: map[string]struct{}{}}
+		b.wide = &wideWrites{node: b.node, open: 1, keys: map[string]struct{}{}, clients: map[*command.Client]bool{}}
 	}
 	w := b.wide
 	w.mu.Lock()
@@ -45,13 +47,15 @@ func (w *wideWrites) add(c *command.Call) {
 func (w *wideWrites) follows(c *command.Call) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.open == 0 || !c.Spec.IsWrite() || !c.Spec.AnyKey(c.Args, func(key []byte) bool {
+	sharesKey := c.Spec.AnyKey(c.Args, func(key []byte) bool {
 		_, known := w.keys[string(key)]
 		return known
-	}) {
+	})
+	if !c.Spec.IsWrite() || !sharesKey && !(c.Ordered && w.clients[c.Client]) {
 		return false
 	}
 	w.add(c)
+	w.clients[c.Client] = true
 	w.behind = append(w.behind, c)
 	return true
 }
