@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"flag"
 	"strconv"
 	"testing"
 	"time"
@@ -10,9 +11,16 @@ import (
 	"github.com/ringkv/ringkv/test/mixed"
 )
 
+var onlyMixed = flag.Bool("mixed", false, "give every new seed the mixed workload, instead of the optional loads")
+
 // withMixed adds the mixed workload to every second seed. Random does not, so that the fixed seeds of other tests stay
 // the runs that they were chosen for.
 func withMixed(c Config) Config {
+	if *onlyMixed {
+		c.Mixed, c.Loads, c.Interval, c.Segment = true, nil, false, 0
+		c.Splits = c.Splits || c.Seed%3 == 0
+		return c
+	}
 	c.Mixed = c.Seed%2 == 0 && !c.Interval // a power loss may take acknowledged writes there
 	return c
 }

@@ -65,7 +65,8 @@ func judge(t *testing.T, r Result) {
 	b, err := json.Marshal(short)
 	require.NoError(t, err)
 	t.Logf("the shortest schedule found (%d of %d faults); keep it in test/sim/testdata:\n%s", len(short.Faults), len(r.Config.Faults), b)
-	t.Fatalf("seed %d, at %v: %s\nAgain: go test ./test/sim -run Promises -v -seed %d", r.Config.Seed, r.Failure.At, r.Failure.Message, r.Config.Seed)
+	t.Fatalf("seed %d, at %v: %s\nAgain: go test ./test/sim -run '^%s$' -v -seed %d -mixed=%t",
+		r.Config.Seed, r.Failure.At, r.Failure.Message, t.Name(), r.Config.Seed, *onlyMixed)
 }
 
 // TestOldFailuresStayAway runs the schedules that broke a promise once.
