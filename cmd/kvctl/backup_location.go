@@ -32,7 +32,9 @@ func (f *locationFlags) register(cmd *cobra.Command) {
 }
 
 // orElse returns a RunE that lists the location if one is given, and calls onCluster otherwise.
-func (f *locationFlags) orElse(out *output, all *bool, onCluster func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
+func (f *locationFlags) orElse(
+	out *output, all *bool, onCluster func(*cobra.Command, []string) error,
+) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		switch {
 		case f.from.URL != "":

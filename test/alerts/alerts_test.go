@@ -110,6 +110,14 @@ func TestAlertsFireWhenSomethingMustBeDone(t *testing.T) {
 		{"another node looks after them now", "RingkvBackupTooOld", `load 5m
   ringkv_backup_restorable_timestamp_seconds{namespace="web", pod="shop-0"} 3600x400
   ringkv_backup_restorable_timestamp_seconds{namespace="web", pod="shop-1"} 90000x400`, 28 * time.Hour, ""},
+		{"no node has read the bucket", "RingkvBackupsUnreadable", `load 1m
+  ringkv_backups_enabled{namespace="web", pod="shop-0"} 1x90`, 20 * time.Minute,
+			"KVCluster web/shop cannot read its backup location and makes no backups: check the bucket"},
+		{"another node has", "RingkvBackupsUnreadable", `load 1m
+  ringkv_backups_enabled{namespace="web", pod="shop-0"} 1x90
+  ringkv_backup_restorable_timestamp_seconds{namespace="web", pod="shop-1"} 0x90`, 20 * time.Minute, ""},
+		{"backups are off", "RingkvBackupsUnreadable", `load 1m
+  ringkv_backups_enabled{namespace="web", pod="shop-0"} 0x90`, 20 * time.Minute, ""},
 		{"ten days", "RingkvBackupNotVerified", `load 5m
   ringkv_backup_last_verified_timestamp_seconds{namespace="web", pod="shop-0"} 3600x3000`, 241 * time.Hour, "No backup of KVCluster web/shop was read back for 10d 0h 0m 0s: verify the newest"},
 		{"none was, nor is to be", "RingkvBackupNotVerified", `load 5m

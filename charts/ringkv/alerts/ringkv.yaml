@@ -104,6 +104,17 @@ groups:
           summary: "What was written to KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} in the last {{ $value | humanizeDuration }} is in no backup: make one"
           description: "Run: kubectl kv backup now --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
           runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvbackuptooold
+      # Without a restorable time RingkvBackupTooOld has nothing to compare, and stays silent.
+      - alert: RingkvBackupsUnreadable
+        expr: |-
+          max by (namespace, kvcluster) (label_replace(ringkv_backups_enabled, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) == 1
+          unless max by (namespace, kvcluster) (label_replace(ringkv_backup_restorable_timestamp_seconds, "kvcluster", "$1", "pod", "(.+)-[0-9]+"))
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} cannot read its backup location and makes no backups: check the bucket"
+          description: "Run: kubectl kv backup ls --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
+          runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvbackupsunreadable
       - alert: RingkvBackupNotVerified
         expr: time() - (max by (namespace, kvcluster) (label_replace(ringkv_backup_last_verified_timestamp_seconds, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) > 0) > 9 * 86400
         for: 5m

@@ -208,16 +208,18 @@ func TestTheBackupThatIsMeantIsFound(t *testing.T) {
 		reason cluster.BackupReason
 		words  string
 	}{
-		"the newest is empty": {wish: cluster.RestoreWish{Cluster: clusterB}, reason: cluster.BackupNotFound, words: "or one of " + clusterB + "/tuesday, "},
-		"and is wanted":       {wish: cluster.RestoreWish{Backup: "empty"}, want: clusterB + "/empty"},
-		"one name":            {wish: cluster.RestoreWish{Backup: "monday"}, want: clusterA + "/monday"},
-		"whole name":          {wish: cluster.RestoreWish{Backup: clusterA + "/tuesday"}, want: clusterA + "/tuesday"},
-		"its very moment":     {wish: cluster.RestoreWish{Cluster: clusterA, At: at(day)}, want: clusterA + "/monday"},
-		"two of that name":    {wish: cluster.RestoreWish{Backup: "tuesday"}, reason: cluster.BackupNotFound, words: clusterB + "/tuesday, " + clusterA + "/tuesday"},
-		"no such":             {wish: cluster.RestoreWish{Backup: "sunday"}, reason: cluster.BackupNotFound, words: clusterA + "/monday"},
+		"the newest is empty": {wish: cluster.RestoreWish{Cluster: clusterB}, reason: cluster.BackupNotFound,
+			words: "or one of " + clusterB + "/tuesday, "},
+		"and is wanted":    {wish: cluster.RestoreWish{Backup: "empty"}, want: clusterB + "/empty"},
+		"one name":         {wish: cluster.RestoreWish{Backup: "monday"}, want: clusterA + "/monday"},
+		"whole name":       {wish: cluster.RestoreWish{Backup: clusterA + "/tuesday"}, want: clusterA + "/tuesday"},
+		"its very moment":  {wish: cluster.RestoreWish{Cluster: clusterA, At: at(day)}, want: clusterA + "/monday"},
+		"two of that name": {wish: cluster.RestoreWish{Backup: "tuesday"}, reason: cluster.BackupNotFound, words: clusterB + "/tuesday, " + clusterA + "/tuesday"},
+		"no such":          {wish: cluster.RestoreWish{Backup: "sunday"}, reason: cluster.BackupNotFound, words: clusterA + "/monday"},
 		"not covered": {wish: cluster.RestoreWish{Cluster: clusterA, At: at(day.Add(time.Hour))}, reason: cluster.BackupNotCovered,
 			words: "choose 2026-12-20T03:00:00Z (backup monday), or 2026-12-21T03:00:00Z (backup tuesday)"},
-		"too early": {wish: cluster.RestoreWish{Cluster: clusterA, At: 1}, reason: cluster.BackupNotCovered, words: "choose 2026-12-20T03:00:00Z"},
+		"too early": {wish: cluster.RestoreWish{Cluster: clusterA, At: 1}, reason: cluster.BackupNotCovered,
+			words: "choose 2026-12-20T03:00:00Z"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			found, m, err := Find(t.Context(), b, test.wish)

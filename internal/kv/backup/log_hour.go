@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// lateMillis is how much the time in an object's name may differ from that of its entries: clocks differ, and a new leader
+	// lateMillis is how much the time in an object's name may differ from its entries' times: clocks differ, and a new leader
 	// archives entries again.
 	lateMillis cluster.Millis = 10 * 60_000
 	// settled is the age at which an hour of the archive gets no more objects.

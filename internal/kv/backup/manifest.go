@@ -32,7 +32,7 @@ type Manifest struct {
 	Name      string `json:"name"`
 	ClusterID string `json:"clusterID"`
 	Version   string `json:"version"` // of the build that made it
-	// Identity and Spec are those of the cluster's backup settings; earlier releases did not record them.
+	// Identity and Spec come from the cluster's backup settings; earlier releases did not record them.
 	Identity cluster.Identity `json:"identity,omitzero"`
 	Spec     string           `json:"spec,omitempty"`
 	// RestoredFrom is the ID of the cluster whose backup this cluster started with.

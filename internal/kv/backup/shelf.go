@@ -55,7 +55,9 @@ func backupsOf(all []described) []cluster.Backup {
 
 // NewShelf returns the shelf of a cluster.
 func NewShelf(b bucket.Bucket, clusterID string) *Shelf {
-	return &Shelf{bucket: b, clusterID: clusterID, archive: newArchive(b, clusterID, lookBudget), known: map[string]small{}, progress: func() {}}
+	return &Shelf{
+		bucket: b, clusterID: clusterID, archive: newArchive(b, clusterID, lookBudget), known: map[string]small{}, progress: func() {},
+	}
 }
 
 // List returns the backups of a cluster, the newest first, incomplete ones included.

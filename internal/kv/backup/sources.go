@@ -58,9 +58,11 @@ func selectClusters(ctx context.Context, b bucket.Bucket, wish cluster.RestoreWi
 	if err != nil {
 		return nil, err
 	}
-	if id, _, _ := strings.Cut(wish.Backup, "/"); slices.Contains(ids, wish.Cluster) {
-		return takeInventories(ctx, b, []string{wish.Cluster})
-	} else if wish.Cluster == "" && id != wish.Backup && slices.Contains(ids, id) {
+	id := wish.Cluster
+	if prefix, _, qualified := strings.Cut(wish.Backup, "/"); id == "" && qualified {
+		id = prefix
+	}
+	if slices.Contains(ids, id) {
 		return takeInventories(ctx, b, []string{id})
 	}
 	all, err := takeInventories(ctx, b, ids)

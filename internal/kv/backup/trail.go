@@ -31,7 +31,7 @@ type trail struct {
 	objects    []string // that were read
 
 	mu         sync.Mutex             // guards the rest during fetch
-	parts      map[uint32][]trailPart // of all partitions; only those of wanted ones are in the file
+	parts      map[uint32][]trailPart // of all partitions; the file has only the wanted partitions' entries
 	cover      cover
 	steps      stepSpool
 	splits     []step
@@ -110,7 +110,7 @@ func (t *trail) takeAll(ctx context.Context, names []string) error {
 	return work.Wait()
 }
 
-// allPartitions returns those of the backup, and those that splits created before the recovery point.
+// allPartitions returns the backup's partitions, and the ones that splits created before the recovery point.
 func (t *trail) allPartitions() (all []uint32) {
 	for p := range t.manifest.Partitions {
 		all = append(all, uint32(p))

@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// executor replays a partition of the backup, and marks those of txns that it committed.
+// executor replays a partition of the backup, and marks the transactions in txns that it committed.
 type executor func(ctx context.Context, partition int, txns map[uint64]bool) error
 
 // resolve finds a consistent state at the trail's recovery point: see txn_resolve.go.

@@ -54,7 +54,8 @@ func kindOf(r minio.ErrorResponse) error {
 	switch kind := kinds[r.Code]; {
 	case isWrongRegion(r):
 		return ErrWrongRegion
-	case strings.HasPrefix(r.Code, "KMS.") && r.Code != "KMS.ThrottlingException", errors.Is(kind, ErrRefused) && strings.Contains(r.Message, "kms:"):
+	case strings.HasPrefix(r.Code, "KMS.") && r.Code != "KMS.ThrottlingException",
+		errors.Is(kind, ErrRefused) && strings.Contains(r.Message, "kms:"):
 		return ErrKMS
 	case kind == nil && r.StatusCode == http.StatusInsufficientStorage:
 		return ErrFull

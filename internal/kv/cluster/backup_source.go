@@ -49,7 +49,7 @@ type BackupLocation struct {
 	Clusters []BackupSource `json:"clusters,omitempty"` // the most recent first
 }
 
-// BackupLister is implemented by every node, also before it belongs to a cluster. Errors are those of BackupAdmin.
+// BackupLister is implemented by every node, also before it belongs to a cluster. It returns the same errors as BackupAdmin.
 type BackupLister interface {
 	ListLocation(ctx context.Context, r ListLocation) (*BackupLocation, error)
 }
@@ -88,5 +88,6 @@ func (s *BackupsStatus) EarlierBackups() string {
 	if len(earlier) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("this cluster started empty, but %s has backups of an earlier cluster: %s", s.Settings.Place.URL, strings.Join(earlier, "; "))
+	return fmt.Sprintf("this cluster started empty, but %s has backups of an earlier cluster: %s",
+		s.Settings.Place.URL, strings.Join(earlier, "; "))
 }
