@@ -25,7 +25,7 @@ go_build    := go build -ldflags '-s -w'
 packages    := go list ./... | grep -v -e /test/e2e -e /test/compat
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test compat compat-packages console-packages sim chaos soak fuzz mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e release release-check release-push bundle version docker-engine kind-up kind-down kind-load install uninstall vulncheck sbom sign clean
+.PHONY: help build demo test compat compat-packages console-packages sim chaos soak fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e release release-check release-push bundle version docker-engine kind-up kind-down kind-load install uninstall vulncheck sbom sign clean
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -55,6 +55,9 @@ mutate: ## Break the product in named ways, one at a time, and see that a test f
 
 chaos: ## Break what is around real processes for TIME: kills, cuts, power loss (Linux; best as root)
 	go test ./test/chaos -count=1 -timeout 0 -run Promises -v -budget '$(TIME)' $(CHAOS_ARGS)
+
+fuzz-lua: ## Compare PROGRAMS random Lua programs with redis-server, such as PROGRAMS=100000; SEED=n repeats a run
+	go test ./internal/kv/lua -run 'RandomProgramsGive|SparseTables' -timeout 0 -lua-programs '$(or $(PROGRAMS),100000)' -lua-seed '$(or $(SEED),$(shell date +%s))'
 
 soak: ## Run a cluster under load, faults and scale events for TIME, such as TIME=30m, and see that nothing grows
 	go test ./test/chaos -count=1 -timeout 0 -run Grows -v -budget '$(TIME)' $(CHAOS_ARGS)
