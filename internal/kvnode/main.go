@@ -186,7 +186,7 @@ func run(ctx context.Context, f *flags) error {
 	redis := resp.New(resp.Options{
 		Backend: backend{n}, Cluster: n, Messages: n, Access: n, Audit: audit, Logger: logger, Version: version.OfProgram(),
 		MaxConnections: f.maxConnections, MaxBulkBytes: f.maxValueBytes, IdleTimeout: f.idleTimeout, EnableDebug: f.enableDebug,
-		WriteFile: redisFile(keeper), Budget: n.Budget(),
+		WriteFile: redisFile(keeper), Budget: n.Budget(), Room: n.Room,
 	})
 	api := rpc.NewAPIServer(&withPast{Node: n, BackupAdmin: keeper, open: options.OpenBackups, dir: f.dir}, audit)
 	calls := rpc.NewMetrics()

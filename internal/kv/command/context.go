@@ -67,6 +67,8 @@ type Context struct {
 	hasRead bool // see noteRead
 	readAt  uint64
 
+	grown int64 // see Grown
+
 	random rand.PCG // see Random
 	// scratch is room to put a value together; it grows to what was needed.
 	scratch []byte
@@ -107,6 +109,15 @@ func (c *Context) Reaches(key []byte) bool {
 	}
 	return c.Partitions <= 1 || c.Store.Has(key)
 }
+
+// IsGathered tells whether the store is a temporary one, in which the keys of several partitions were brought together.
+func (c *Context) IsGathered() bool { return c.gathered != nil }
+
+// Grown returns the bytes that large scripts have added since the batch began, and AddGrown adds to them.
+func (c *Context) Grown() int64 { return c.grown }
+
+// AddGrown counts what a large script has added; see Grown.
+func (c *Context) AddGrown(bytes int64) { c.grown += bytes }
 
 // WroteSame notes that a command has written what was there before, which counts as no change.
 func (c *Context) WroteSame() { c.same = true }

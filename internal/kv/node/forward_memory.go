@@ -70,3 +70,6 @@ func (n *Node) sendCharged(o remoteOrigin, reply *transport.ForwardReply) {
 
 // Budget returns the memory budget for the node's clients.
 func (n *Node) Budget() *budget.Budget { return n.budget }
+
+// Room returns by how many bytes the data of the fullest node may still grow.
+func (n *Node) Room() int64 { return n.admission.ledger.LeastRoom() }

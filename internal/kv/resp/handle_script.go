@@ -39,6 +39,7 @@ func (c *conn) enterScript(spec *command.Spec, args [][]byte) (*command.Spec, []
 			OnlyReads: c.server.options.Backend.OnlyReads, Format: c.server.options.Backend.Format(),
 			// Who may be told what was, and who is paused when it writes, has said so of commands that read by name.
 			AsWrite: c.readAny || c.server.pause.active.Load(),
+			Limits:  c.server.scriptLimits(),
 		}
 		if !c.free {
 			by.Rights = c.user.InScripts()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/budget"
+	"github.com/ringkv/ringkv/internal/kv/types/scripts"
 )
 
 // A client that holds stalledBytes of the budget, and has neither sent nor read anything for Options.StallTimeout, is
@@ -102,6 +103,15 @@ func (s *Server) shedBacklog() {
 		b.CountRefusal()
 		d.cutOff("closing the client with the most unread messages: the node's memory budget is used up")
 	}
+}
+
+// scriptLimits returns the limits for a script that is sent now.
+func (s *Server) scriptLimits() scripts.Limits {
+	room := int64(budget.Unlimited)
+	if s.options.Room != nil {
+		room = s.options.Room()
+	}
+	return scripts.LimitsFor(room, s.options.Budget.Capacity())
 }
 
 // budgetInfo returns the fields of INFO about the budget.

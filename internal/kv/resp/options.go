@@ -35,6 +35,8 @@ type Options struct {
 	MaxOutputBytes int
 	// Budget bounds the memory of all requests, replies and messages; nil: one without a limit.
 	Budget *budget.Budget
+	// Room returns by how many bytes the data of the fullest node may grow; nil: there is no limit.
+	Room func() int64
 	// StallTimeout is how long a client may hold memory without reading or sending while others wait for it; default 10 s.
 	StallTimeout time.Duration
 	// IdleTimeout is how long a client may be silent that has no subscriptions; 0: for ever.

@@ -23,6 +23,9 @@ type run struct {
 	grown    int64   // bytes that its commands may have added
 	names    []byte  // room
 
+	limits      Limits
+	isOutOfRoom bool // it has added more than allowedGrowth, and is undone
+
 	needsServer bool // it has strayed by calling a command that describes the server
 }
 
@@ -73,7 +76,7 @@ func (x *run) call(args [][]byte, r *command.Reply) (steps int64) {
 		x.c.Store.Begin()
 	}
 	from := len(r.Buf)
-	x.c.Execute(spec, args, r)
+	x.execute(spec, args, r)
 	x.strayed = x.strayed || spec.Reaching && spec.LacksKeys(r.Buf[from:])
 	if x.c.Fed != nil && spec.IsWrite() {
 		for _, k := range spec.KeyArgs(args) {
@@ -151,6 +154,9 @@ func (x *run) refuse(spec *command.Spec, args [][]byte) string {
 		}
 		if x.grown += spec.Growth(c.Store, args) + int64(command.CommandSize(args)); x.grown > maxGrowth {
 			return errGrowth
+		}
+		if x.isOutOfRoom = x.grown > x.allowedGrowth(); x.isOutOfRoom {
+			return x.outOfRoom()
 		}
 	}
 	if !spec.HasKeys() {

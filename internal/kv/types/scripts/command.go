@@ -17,7 +17,8 @@ import (
 //	RINGKV.RUN asked refusal rights name text numkeys [anchor] [key ...] [arg ...]
 //
 // asked is the client's command, such as evalsha, with the mark of its dialect. refusal is the error that commands get which
-// need memory; empty: there is enough. rights are those of the user, see Rights; empty: all. name is the digest of the
+// need memory; empty: there is enough. Limits may precede it.
+// rights are those of the user, see Rights; empty: all. name is the digest of the
 // script, or the name of a function. text is that of the script; empty: the partition has it. The anchor
 // is there in whole databases, and counted among the keys.
 const (
@@ -47,6 +48,8 @@ type Asker struct {
 	Texts *Texts
 	// Format is the batch format that the cluster allows. It selects the dialect of Lua.
 	Format int
+	// Limits hold from format 5 on.
+	Limits Limits
 }
 
 // Command returns the internal command for one that runs a script. The keys have their stored names already.
@@ -80,7 +83,7 @@ func Command(spec *command.Spec, args [][]byte, by *Asker) (*command.Spec, [][]b
 	}
 	out := make([][]byte, fixedArgs, len(args)+fixedArgs)
 	out[0], out[askedAt], out[rightsAt] = []byte(run), mark(spec.Name, dialect), by.Rights
-	out[nameAt], out[textAt], out[countAt] = name, text, args[2]
+	out[refusalAt], out[nameAt], out[textAt], out[countAt] = by.Limits.encode(dialect), name, text, args[2]
 	if n, ok := command.ParseInt(args[2]); ok && n >= 0 && n <= int64(len(args)-3) && by.Databases.IsWhole(by.Database) {
 		out[countAt] = strconv.AppendInt(nil, n+1, 10)
 		out = append(out, ring.Anchor(by.Database))

@@ -1,6 +1,8 @@
 package scripts
 
 import (
+	"slices"
+
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/lua"
 	"github.com/ringkv/ringkv/internal/kv/store"
@@ -99,6 +101,7 @@ func shorten(st *store.Store, args [][]byte) (short [][]byte, takesAway bool) {
 // whenFull has a script run on a full node: only what it calls is refused, if that needs memory.
 func whenFull(args [][]byte, refusal string) [][]byte {
 	told := append([][]byte(nil), args...)
-	told[refusalAt] = []byte(refusal)
+	limits, _ := splitRefusal(args[refusalAt])
+	told[refusalAt] = slices.Concat(limits.encode(dialectOf(args)), []byte(refusal))
 	return told
 }

@@ -39,7 +39,8 @@ func execute(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	x := &run{c: c, dialect: dialectOf(args), refusal: args[refusalAt], rights: rightsOf(args[rightsAt])}
+	x := &run{c: c, dialect: dialectOf(args), rights: rightsOf(args[rightsAt])}
+	x.limits, x.refusal = splitRefusal(args[refusalAt])
 	if len(keys) > 0 && ring.IsMarked(keys[0]) {
 		x.database, keys = ring.Database(keys[0]), keys[1:]
 	}
@@ -49,6 +50,7 @@ func execute(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	x.reads = x.reads || string(args[0]) == readName
 	env := lua.Env{Name: p.function, Keys: make([][]byte, len(keys)), Args: rest, Seed: seed(c, args), Steps: maxSteps, Call: x.call, Allowed: x.allows}
+	env.Bytes, env.Budget = x.limits.memoryBytes(), r
 	for i, key := range keys {
 		_, env.Keys[i] = ring.Named(key)
 	}
@@ -78,9 +80,10 @@ func (x *run) run(p program, env *lua.Env, r *command.Reply) {
 		stopped = machine.CallFunction(p.Program, p.function, env, r)
 	}
 	programs.machines.Put(machine)
+	r.ReleaseWork()
 	c.Database, c.Whole, c.InScript = database, whole, false
 	switch {
-	case stopped != nil || x.strayed:
+	case stopped != nil || x.strayed || x.isOutOfRoom:
 		c.Messages = c.Messages[:messages]
 		if x.wrote {
 			c.Store.Rollback()
@@ -89,8 +92,15 @@ func (x *run) run(p program, env *lua.Env, r *command.Reply) {
 			r.Buf = r.Buf[:reply]
 			r.Error(x.strayReply())
 		}
+		if x.isOutOfRoom && !x.strayed {
+			r.Buf = r.Buf[:reply]
+			r.Error(x.outOfRoom())
+		}
 	case x.wrote:
 		c.Store.Commit()
+		if x.grown > freeGrowth/4 {
+			c.AddGrown(x.grown)
+		}
 	}
 	if !x.strayed && command.IsElsewhere(r.Buf[reply:]) { // a script's own words: the node must not run it again for them
 		r.Buf = append(r.Buf[:len(r.Buf)-len("\r\n")], ".\r\n"...)

@@ -1,0 +1,80 @@
+package scripts_test
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/budget"
+	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/types/scripts"
+)
+
+// limited returns the call for a script on a node with 16 MiB of room and as much budget: it may add 12 MiB and hold 8.
+func limited(format int, words ...string) *command.Call {
+	var args [][]byte
+	for _, w := range words {
+		args = append(args, []byte(w))
+	}
+	by := scripts.Asker{Format: format, Limits: scripts.LimitsFor(16<<20, 16<<20)}
+	spec, args := scripts.Command(catalog.Commands.Lookup(args[0]), args, &by)
+	return command.NewCall(spec, args, 2)
+}
+
+func TestAScriptIsHeldToTheLimitsInItsEntry(t *testing.T) {
+	const fill = "local v = string.rep('x', 2^20) for i = 1, ARGV[1] do redis.pcall('SET', ARGV[2] .. i, v) end return 1"
+	ctx := &command.Context{Store: store.New(1), Partitions: 1}
+	apply := func(c *command.Call) string {
+		require.NoError(t, catalog.Commands.Apply(ctx, c.Args, &c.Out))
+		return string(c.Out.Buf)
+	}
+	require.Regexp(t, `^-OOM .* more than the 12 MiB`, apply(limited(5, "EVAL", fill, "0", "13", "a")))
+	require.Zero(t, ctx.Store.Len())
+	require.Equal(t, ":1\r\n", apply(limited(5, "EVAL", fill, "0", "7", "a")))
+	require.Regexp(t, `^-OOM`, apply(limited(5, "EVAL", fill, "0", "7", "b")), "the scripts of an entry share the room")
+	require.Equal(t, ":1\r\n", apply(limited(5, "EVAL", fill, "0", "3", "c")), "a little is always allowed")
+	ctx.Begin(&command.Batch{})
+	require.Equal(t, ":1\r\n", apply(limited(5, "EVAL", fill, "0", "7", "b")))
+	require.Equal(t, ":1\r\n", apply(limited(4, "EVAL", fill, "0", "13", "d")), "earlier nodes would not stop it")
+
+	full := limited(5, "EVAL", "redis.call('DEL', 'a1') "+fill, "0", "13", "e")
+	full.Args = full.Spec.WhenFull(full.Args, command.ErrOOM)
+	require.Regexp(t, `^-OOM .* The script adds`, apply(full), "a first delete does not lift the limit")
+
+	require.Contains(t, apply(limited(5, "EVAL", "return #string.rep('x', 9 * 2^20)", "0")), "more than 8 MiB of memory")
+	require.Contains(t, apply(limited(5, "EVAL", "local t = {} for i = 1, 500 do t[i] = 'a1' end return #redis.call('MGET', unpack(t))", "0")),
+		"more than the 8 MiB of memory that a script may use")
+}
+
+func TestAReadOnlyScriptIsDeferredWhileItsMemoryIsTaken(t *testing.T) {
+	b, st := budget.New(1, func() uint64 { return 1 }), store.New(1)
+	var account command.Account
+	account.Init(b, budget.Replies)
+	var contexts command.Contexts
+	run := func(text string) (reply []byte, need int64, deferred bool) {
+		c := limited(5, "EVAL_RO", text, "0")
+		c.Charge(&account, true)
+		contexts.Read(c, st, 1, 0, 1, ring.Spread)
+		_, need, deferred = c.Deferred()
+		return bytes.TrimSpace(c.Out.Buf), need, deferred
+	}
+	const large = "local ok, text = pcall(string.rep, 'x', 6 * 2^20) return #text"
+	b.Add(budget.Requests, 15<<20)
+	reply, _, deferred := run("return 1")
+	require.False(t, deferred)
+	require.Equal(t, ":1", string(reply))
+	_, need, deferred := run(large)
+	require.True(t, deferred)
+	require.EqualValues(t, 12<<20, need)
+
+	b.Add(budget.Requests, -15<<20)
+	account.Force(need)
+	account.Prepay()
+	reply, _, deferred = run(large)
+	require.False(t, deferred)
+	require.Equal(t, ":6291456", string(reply))
+}
