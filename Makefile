@@ -25,7 +25,7 @@ go_build    := go build -ldflags '-s -w'
 packages    := go list ./... | grep -v -e /test/e2e -e /test/compat
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test compat compat-packages console-packages sim chaos soak fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e release release-check release-push bundle version docker-engine kind-up kind-down kind-load install uninstall vulncheck sbom sign clean
+.PHONY: help build demo test compat compat-packages console-packages sim mixed chaos soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e release release-check release-push bundle version docker-engine kind-up kind-down kind-load install uninstall vulncheck sbom sign clean
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -46,6 +46,10 @@ test: ## Run the unit, crash, property and envtest suites (the first run also bu
 sim: ## Run new seeds of the cluster simulation for TIME, such as TIME=8h, or those from FIRST on; fails with a seed and a short schedule
 	go test ./test/sim -count=1 -timeout 0 -run Promises -v -budget '$(TIME)' $(if $(FIRST),-first $(FIRST))
 
+mixed: ## Run all kinds of operation at once on a few keys, and check the histories: for TIME in the simulation, then on real processes
+	go test ./test/sim -count=1 -timeout 0 -run Promises -v -mixed -budget '$(TIME)' $(if $(FIRST),-first $(FIRST))
+	go test ./test/mixed -count=1 -timeout 0 -run Clusters -v -budget '$(TIME)'
+
 fuzz: ## Fuzz every target for TIME, such as TIME=1m; what fails is kept beside the test
 	@grep -rnoE --include='*_test.go' '^func Fuzz[A-Za-z]+' internal | sed -E 's|^(.*)/[^/]+:[0-9]+:func (.*)|\1 \2|' | while read -r dir name; do \
 	  echo "$$dir $$name" && go test "./$$dir" -run '^$$' -fuzz "^$$name\$$" -fuzztime '$(TIME)' -fuzzminimizetime 1s || exit 1; done
@@ -61,6 +65,9 @@ fuzz-lua: ## Compare PROGRAMS random Lua programs with redis-server, such as PRO
 
 soak: ## Run a cluster under load, faults and scale events for TIME, such as TIME=30m, and see that nothing grows
 	go test ./test/chaos -count=1 -timeout 0 -run Grows -v -budget '$(TIME)' $(CHAOS_ARGS)
+
+limits: ## Hold unequal nodes near their memory and disk limits for TIME; fails on a false refusal or too much resident memory (Linux)
+	go test ./test/chaos -count=1 -timeout 0 -run 'Limits/$(RUN)' -v -budget '$(TIME)' $(CHAOS_ARGS)
 
 compat: compat-packages console-packages ## Run the tests with redis-cli and client libraries of Go, Python, JavaScript and C, and applications made for Redis (2 minutes)
 	go test ./test/compat -count=1 -v

@@ -24,8 +24,8 @@ func TestLimitsHoldUnderPressure(t *testing.T) {
 	if *budget == 0 {
 		t.Skip("takes long: run make limits")
 	}
-	// 1 GiB is the smallest volume that the manual allows. It is meant for 341 MiB of data, and a pod of 448 MiB for 336.
-	memoryFirst := []podSize{{memory: 1024 * mebi}, {memory: 640 * mebi, disk: 1024 * mebi}, {memory: 448 * mebi}}
+	// 1 GiB is the smallest volume that the manual allows. It is meant for 341 MiB of data.
+	memoryFirst := []podSize{{memory: 1024 * mebi}, {memory: 384 * mebi, disk: 1024 * mebi}, {memory: 256 * mebi}}
 	diskFirst := []podSize{{memory: 2048 * mebi}, {memory: 1280 * mebi}, {memory: 1536 * mebi, disk: 1024 * mebi}}
 	shapes := []struct {
 		name       string

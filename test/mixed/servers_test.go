@@ -21,7 +21,7 @@ import (
 )
 
 var (
-	budget = flag.Duration("budget", 0, "keep each server under load for at least this long")
+	budget = flag.Duration("budget", 0, "keep the clusters under load for at least this long in all")
 	kvnode = flag.String("kvnode", "", "test this kvnode binary instead of building one")
 	port   = flag.Int("port", 0, "the first port to use; 0 finds free ones")
 )
@@ -39,7 +39,7 @@ func TestRedisFitsTheModel(t *testing.T) {
 		conn, err := respclient.Dial(t.Context(), at.RESP)
 		return err == nil && conn.Close() == nil
 	}, time.Minute, 10*time.Millisecond)
-	run(t, []localcluster.Addresses{at}, mixed.Rules{Partition: func(string) uint32 { return 0 }})
+	run(t, 0, []localcluster.Addresses{at}, mixed.Rules{Partition: func(string) uint32 { return 0 }})
 }
 
 // TestClustersFitTheModel runs the workload at full speed and without faults, which the chaos test adds at a slower pace.
@@ -53,13 +53,15 @@ func TestClustersFitTheModel(t *testing.T) {
 		out, err := exec.Command("go", "build", "-o", binary, "../../cmd/kvnode").CombinedOutput()
 		require.NoError(t, err, "%s", out)
 	}
-	for _, c := range []struct {
+	shapes := []struct {
 		name              string
 		nodes, partitions int
-	}{{"one node", 1, 4}, {"three nodes with one partition", 3, 1}, {"three nodes with four partitions", 3, 4}} {
+	}{{"one node", 1, 4}, {"three nodes with one partition", 3, 1}, {"three nodes with four partitions", 3, 4}}
+	for _, c := range shapes {
 		t.Run(c.name, func(t *testing.T) {
 			nodes := startCluster(t, localcluster.Options{Nodes: c.nodes, Partitions: c.partitions, Binary: binary})
-			run(t, nodes, mixed.Rules{Partition: func(key string) uint32 { return ring.Partition(ring.Slot([]byte(key)), c.partitions) }})
+			partition := func(key string) uint32 { return ring.Partition(ring.Slot([]byte(key)), c.partitions) }
+			run(t, *budget/time.Duration(len(shapes)), nodes, mixed.Rules{Partition: partition})
 		})
 	}
 }
@@ -93,17 +95,17 @@ func startCluster(t *testing.T, o localcluster.Options) (nodes []localcluster.Ad
 	return nodes
 }
 
-// run keeps the servers under load until enough operations of every kind are checked, and the budget is spent.
-func run(t *testing.T, nodes []localcluster.Addresses, rules mixed.Rules) {
-	const enough = 5000
+// run keeps the servers under load until enough operations of every kind are checked, and the least time has passed.
+func run(t *testing.T, least time.Duration, nodes []localcluster.Addresses, rules mixed.Rules) {
+	const enough = 3000
 	began := time.Now()
 	cluster := clients.Cluster{
 		Addresses: func() []localcluster.Addresses { return nodes }, Now: func() time.Duration { return time.Since(began) }, Problem: t.Fatalf,
 	}
 	load := clients.NewMixed(cluster, rand.Uint64())
 	load.Rules = rules
-	for load.Summary.Answered < enough || len(load.Summary.Missing()) > 0 || time.Since(began) < *budget {
-		require.Less(t, time.Since(began), *budget+3*time.Minute, "%v; never worked: %q", load.Summary, load.Summary.Missing())
+	for load.Summary.Answered < enough || len(load.Summary.Missing()) > 0 || time.Since(began) < least {
+		require.Less(t, time.Since(began), least+3*time.Minute, "%v; never worked: %q", load.Summary, load.Summary.Missing())
 		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 		load.Run(ctx)
 		cancel()

@@ -74,17 +74,17 @@ func (l *Load) problem(kind, detail string) {
 	}
 }
 
-// batchKeys is how many keys Fill and Shrink send at once: about 2 MiB.
-const batchKeys = 128
+// batchKeys is how many keys Fill and Shrink send at once: about 4 MiB.
+const batchKeys = 256
 
 // Fill adds keys until the cluster refuses one. That must happen neither well before a limit nor well after it.
 func (l *Load) Fill(ctx context.Context) error {
-	for turn := 0; ; turn++ {
+	for {
 		var batch [][]string
 		for i := l.keys; i < l.keys+batchKeys; i++ {
 			batch = append(batch, set(i, valueSize(i)))
 		}
-		refusal, err := l.insist(ctx, turn, batch)
+		refusal, err := l.spread(ctx, batch)
 		if err != nil {
 			return fmt.Errorf("fill at %d MiB: %w", l.live>>20, err)
 		}
@@ -115,14 +115,14 @@ func (l *Load) Shrink(ctx context.Context) error {
 	if l.cluster.Volume > 0 {
 		target = min(target, l.cluster.Volume/volumeFactor*95/100)
 	}
-	for turn, first := 0, true; first || l.live > target; turn, first = turn+1, false {
+	for first := true; first || l.live > target; first = false {
 		var batch [][]string
 		for range batchKeys {
 			l.keys--
 			l.live -= footprint(l.keys)
 			batch = append(batch, []string{"DEL", key(l.keys)})
 		}
-		if refusal, err := l.insist(ctx, turn, batch); err != nil {
+		if refusal, err := l.spread(ctx, batch); err != nil {
 			return fmt.Errorf("delete at %d MiB: %w", l.live>>20, err)
 		} else if refusal != "" {
 			return fmt.Errorf("a delete was refused: %s", refusal)
@@ -137,6 +137,18 @@ func (l *Load) Shrink(ctx context.Context) error {
 			return fmt.Errorf("%v after deleting down to %d MiB, writes are still refused: %s", recoveryLimit, l.live>>20, refusal)
 		}
 	}
+}
+
+// spread sends a part of the commands to each node at the same time.
+func (l *Load) spread(ctx context.Context, commands [][]string) (refusal string, err error) {
+	nodes := len(l.cluster.Addresses)
+	refusals, failures := make([]string, nodes), make([]error, nodes)
+	var all sync.WaitGroup
+	for i := range nodes {
+		all.Go(func() { refusals[i], failures[i] = l.insist(ctx, i, commands[i*len(commands)/nodes:(i+1)*len(commands)/nodes]) })
+	}
+	all.Wait()
+	return cmp.Or(refusals...), cmp.Or(failures...)
 }
 
 // insist sends idempotent commands until none of them fails transiently, and returns the first refusal among the replies.
