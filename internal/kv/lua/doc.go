@@ -10,9 +10,9 @@
 //     holds (meter.go, census.go). Nothing that it does ends the process.
 //   - Nothing is left of a run in the next one.
 //
-// The parser and the virtual machine are those of github.com/yuin/gopher-lua. Package codegen compiles for it, and turns the
-// operations in which it differs from Lua 5.1 into calls of functions here (runtime.go). All libraries are our own: those of
-// gopher-lua differ in many details, and neither count steps nor end.
+// The parser and the virtual machine come from github.com/yuin/gopher-lua. Package codegen compiles for it, and turns the
+// operations in which it differs from Lua 5.1 into calls of functions here (runtime.go). All libraries are our own: gopher-lua's
+// libraries differ in many details, and neither count steps nor end.
 //
 // Log entries of batch format 4 run in the Legacy dialect, with gopher-lua's compiler and a rewritten syntax tree (rewrite.go).
 // A change to shared code must leave their results and step counts as they are: see Dialect.

@@ -83,7 +83,7 @@ func (f frame) field(name string) reflect.Value { return f.pointer.Elem().FieldB
 func (f frame) exists() bool                    { return !f.pointer.IsNil() }
 func (f frame) parent() frame                   { return frame{f.field("Parent")} }
 
-// isCalling reports whether the frame is that of a Lua function which executes an ordinary call.
+// isCalling reports whether the frame belongs to a Lua function that executes an ordinary call.
 func (f frame) isCalling() bool {
 	function := f.field("Fn").Elem()
 	if function.FieldByName("IsG").Bool() {

@@ -4,7 +4,7 @@
 // Registers are allocated as a stack: local variables first, temporaries above them. The virtual machine relies on this,
 // because calls and varargs discard every register above their results.
 //
-// Where Lua leaves the order of evaluation open, the code behaves as that of the reference implementation: a local variable
+// Where Lua leaves the order of evaluation open, the code behaves like the reference implementation: a local variable
 // that is an operand is read when the operation executes, and a multiple assignment stores from right to left.
 //
 // Each instruction counts against a script's step limit, so replicas must generate identical code: any change to the

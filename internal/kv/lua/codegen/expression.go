@@ -7,8 +7,8 @@ import (
 	"github.com/yuin/gopher-lua/ast"
 )
 
-// value is the result of an expression: a constant, or the contents of a register. The register is that of a local
-// variable, or the one that was the first free one before the expression.
+// value is the result of an expression: a constant, or the contents of a register. The register belongs to a local
+// variable, or was the first free one before the expression.
 type value struct {
 	constant vm.LValue
 	register int

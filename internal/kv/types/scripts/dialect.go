@@ -63,7 +63,7 @@ func Load(spec *command.Spec, args [][]byte, format int) (*command.Spec, [][]byt
 	return loading, append([][]byte{[]byte(loading.Name)}, args[1:]...)
 }
 
-// LibraryChange returns the arguments of RINGKV.LIBRARY for those of a FUNCTION command, in a cluster that allows this batch format.
+// LibraryChange returns the arguments of RINGKV.LIBRARY for a FUNCTION command, in a cluster that allows this batch format.
 func LibraryChange(args [][]byte, format int) [][]byte {
 	return append([][]byte{mark("function", dialectFor(format))}, args[1:]...)
 }

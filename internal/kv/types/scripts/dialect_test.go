@@ -110,7 +110,7 @@ func TestServerCommandsNeverRunInALogEntry(t *testing.T) {
 	const script = "redis.call('incr', 'n') return type(redis.pcall('info'))"
 	require.Equal(t, "-"+command.ErrNeedsServer, r.send(5, "eval", script, "0"))
 	require.Equal(t, ":0", catalogtest.Run(t, r.c, "EXISTS", "n"))
-	require.Equal(t, "$5 table", r.send(4, "eval", script, "0"), "an old entry got an error, and went on")
+	require.Equal(t, "$5 table", r.send(4, "eval", script, "0"), "an old entry got an error, and continued")
 	require.Contains(t, r.send(4, "eval", "return redis.call('move', 'n', 1)", "0"), "is about the server")
 	require.Equal(t, "$1 1", catalogtest.Run(t, r.c, "GET", "n"))
 }
