@@ -81,7 +81,7 @@ Keys that the cluster has already stay as they are, unless you add --replace. If
 	flags.BoolVar(&f.cutOver, "cutover", false, "of a server: follow it, and when nothing is left to copy, stop its writes and say so")
 	durationVar(flags, &f.hold, "hold", 30*time.Second, "how long --cutover stops the writes there")
 	flags.BoolVar(&f.scan, "scan", false, "of a server that lets nobody follow it: read key by key, which is no exact copy")
-	flags.BoolVar(&f.onlyNode, "only-node", false, "of a Redis Cluster: import only this node's slots, not those of all primaries")
+	flags.BoolVar(&f.onlyNode, "only-node", false, "of a Redis Cluster: import only this node's slots")
 	flags.StringVar(&f.authorities, "cacert", "", "file with certificates to trust, for rediss://HOST:PORT")
 	cmd.MarkFlagsMutuallyExclusive("scan", "follow")
 	cmd.MarkFlagsMutuallyExclusive("scan", "cutover")

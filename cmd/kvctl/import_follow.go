@@ -71,7 +71,8 @@ func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) err
 		return err
 	}
 	loader := &takeover.Loader{Rules: f.rules, Replace: true}
-	follower, source, err := takeover.Follow(ctx, origin, loader, options, func() error { return f.mayBegin(cmd, s, origin.String()) }, &size)
+	mayBegin := func() error { return f.mayBegin(cmd, s, origin.String()) }
+	follower, source, err := takeover.Follow(ctx, origin, loader, options, mayBegin, &size)
 	if done(); err != nil {
 		return err
 	}
@@ -116,7 +117,8 @@ func (f *importFlags) switchClients(cmd *cobra.Command, from string, follower *t
 	out := cmd.OutOrStdout()
 	fmt.Fprintf(out, "Switch your clients now: %s takes no writes for another %s.\nAll is copied; %s compared, all equal.\n",
 		from, units.Duration(left), units.Plural(int64(compared), "key"))
-	fmt.Fprintf(out, "To refuse writes for good, send CONFIG SET min-replicas-to-write 1000 to %s.\n", strings.Join(follower.Servers(), ", "))
+	fmt.Fprintf(out, "To refuse writes for good, send CONFIG SET min-replicas-to-write 1000 to %s.\n",
+		strings.Join(follower.Servers(), ", "))
 	return nil
 }
 

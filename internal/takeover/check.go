@@ -111,7 +111,8 @@ func Check(ctx context.Context, s Source, r *Rules) (*Findings, error) {
 func (f *Findings) noteLibrary(e *rdb.Entry, functions *scratch) {
 	load := words("FUNCTION", "LOAD", e.Code)
 	if _, err := functions.function(load); err != nil {
-		f.other = append(f.other, fmt.Sprintf("%s fails in %s. Leave out with --skip-types function", Describe(e), describeFailure(load, err)))
+		failure := describeFailure(load, err)
+		f.other = append(f.other, fmt.Sprintf("%s fails in %s. Leave out with --skip-types function", Describe(e), failure))
 		return
 	}
 	f.Libraries++

@@ -20,7 +20,7 @@ const (
 // releases wrote and read only the position.
 type checkpoint struct {
 	Position `json:"-"`
-	// Rules are those of the copy so far.
+	// Rules have applied to the copy so far.
 	Rules *Rules `json:"rules"`
 	// Libraries are the function libraries that came from the server.
 	Libraries []string `json:"libraries,omitempty"`
@@ -31,7 +31,7 @@ func (c *checkpoint) encode() ([]byte, error) {
 	return fmt.Appendf(nil, "%s %s", c.Position, details), err
 }
 
-// parseCheckpoint returns a checkpoint without a position for text that is none.
+// parseCheckpoint returns a checkpoint without a position if the text is invalid.
 func parseCheckpoint(text string) (c checkpoint) {
 	if i := strings.IndexByte(text, '{'); i >= 0 && json.Unmarshal([]byte(text[i:]), &c) != nil {
 		return checkpoint{}

@@ -51,7 +51,9 @@ func (f *Follower) compare(ctx context.Context, cluster respcluster.Options, end
 	if err := f.flush(); err != nil {
 		return 0, err
 	}
-	c := &comparison{rules: &f.Loader.Rules, horizon: end.Add(clockSkew).UnixMilli(), want: map[string]expectation{}, differ: map[string]bool{}}
+	c := &comparison{
+		rules: &f.Loader.Rules, horizon: end.Add(clockSkew).UnixMilli(), want: map[string]expectation{}, differ: map[string]bool{},
+	}
 	if c.writer, err = NewWriter(ctx, cluster, c.answer); err != nil {
 		return 0, err
 	}
@@ -104,7 +106,8 @@ func (c *comparison) check(e *rdb.Entry, exact bool) error {
 	c.want[string(name)] = want
 	c.mu.Unlock()
 	for _, question := range questions {
-		if err := c.writer.Write(name, func(dst []byte) []byte { return respclient.AppendCommand(dst, words(question, name)...) }); err != nil {
+		add := func(dst []byte) []byte { return respclient.AppendCommand(dst, words(question, name)...) }
+		if err := c.writer.Write(name, add); err != nil {
 			return err
 		}
 	}

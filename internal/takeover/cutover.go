@@ -36,7 +36,8 @@ func (f *Follower) CutOver(ctx context.Context, hold time.Duration, cluster resp
 		_ = f.onAll(context.WithoutCancel(ctx), "CLIENT", "UNPAUSE") // otherwise the pause ends by itself
 	}()
 	if err := f.onAll(ctx, "CLIENT", "PAUSE", strconv.FormatInt(hold.Milliseconds(), 10), "WRITE"); err != nil {
-		return 0, fmt.Errorf("cannot pause writes (Redis 6.2 and later can): stop the clients, and switch them when nothing is left to copy: %w", err)
+		return 0, fmt.Errorf("cannot pause writes (Redis 6.2 and later can): %w. "+
+			"Stop the clients, and switch them when nothing is left to copy", err)
 	}
 	paused, cancel := context.WithDeadline(ctx, end)
 	defer cancel()

@@ -150,8 +150,8 @@ func (s *followed) explain(err error) error {
 	if len(s.keys) == 0 || !flushed && !errors.Is(err, ErrForgotten) && (keyless == "" || foreignType(string(keyless)) != "") {
 		return err
 	}
-	return fmt.Errorf("%w. Delete the key %s and add --replace for a new copy; what was deleted at the server meanwhile stays in the cluster",
-		err, strings.Join(s.keys, " and "))
+	return fmt.Errorf("%w. Delete the key %s and add --replace for a new copy; "+
+		"what was deleted at the server meanwhile stays in the cluster", err, strings.Join(s.keys, " and "))
 }
 
 // Copy copies what has changed since the last call. It returns the age of the oldest change, and their number. After an error

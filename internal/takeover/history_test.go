@@ -107,7 +107,7 @@ func imported(t *testing.T, content []byte, rules Rules) (*server, string) {
 
 func TestALogThatCannotBeReplayedNamesItsKeys(t *testing.T) {
 	for log, want := range map[string]string{
-		"SET a 1; SET a 2 NOSUCHOPTION x":                         `SET (syntax error) cannot be replayed, and affects 1 key: "a". Import a snapshot`,
+		"SET a 1; SET a 2 NOSUCHOPTION x":                         `SET (syntax error) cannot be replayed, and affects 1 key: "a"`,
 		"XADD s 1-1 a b; XNACK s g FAIL IDS 1 1-1":                `XNACK (unknown command) cannot be replayed, and affects 1 key: "s"`,
 		"BITOP NOSUCH a b; APPEND a x; RENAME a c; COPY c d DB 2": `affects 2 keys: "c", "d" of database 2`,
 		"BITOP NOSUCH a b; BITOP NOT c a; DEL a; SWAPDB 0 3":      `affects 1 key: "c" of database 3`,
@@ -140,18 +140,21 @@ func TestALogIsReplayedAsRedisLoadsIt(t *testing.T) {
 		log  []byte
 		want map[string]string
 	}{
-		{logOf("SET a 1", "COPY a b REPLACE DB 2", "SELECT 2", "SET c 2", "COPY c a DB 0", "MOVE b 0"), map[string]string{"MGET a b": "*2 $1 1 $1 1"}},
+		{logOf("SET a 1", "COPY a b REPLACE DB 2", "SELECT 2", "SET c 2", "COPY c a DB 0", "MOVE b 0"), map[string]string{
+			"MGET a b": "*2 $1 1 $1 1",
+		}},
 		{logOf("XGROUP CREATE old g $"), map[string]string{"XLEN old": ":1", "XGROUP DESTROY old g": ":1"}},
 		{logOf("SORT list BY weight:* STORE sorted"), map[string]string{"LRANGE sorted 0 -1": "*2 $1 b $1 a"}},
 		{logOf("EVAL redis.call('incr','undeclared') 0"), map[string]string{"GET undeclared": "$1 6"}},
 		{ // deadlines that have passed by now were extended in time
-			logOf("SET a 1 PXAT 1000", "PERSIST a", "PEXPIREAT old 1000", "XADD old 2-1 a b", "PERSIST old", "SET b 1 PXAT 1000", "EXPIRE b 100"),
+			logOf("SET a 1 PXAT 1000", "PERSIST a", "PEXPIREAT old 1000", "XADD old 2-1 a b", "PERSIST old",
+				"SET b 1 PXAT 1000", "EXPIRE b 100"),
 			map[string]string{"EXISTS a b": ":2", "XLEN old": ":2"},
 		},
 		{logOf("PEXPIREAT old 1000", "XADD old 2-1 a b"), map[string]string{"EXISTS old": ":0"}},
 		{
-			logOf("SET a 1 EX 100", "SETEX b 100 1", "SET c 1", "PEXPIRE c 100000", "HSET d f 1", "HEXPIRE d 100 FIELDS 1 f", "MSETEX 1 e 1 EX 100",
-				"EVAL redis.call('setex',KEYS[1],100,1) 1 f"),
+			logOf("SET a 1 EX 100", "SETEX b 100 1", "SET c 1", "PEXPIRE c 100000", "HSET d f 1", "HEXPIRE d 100 FIELDS 1 f",
+				"MSETEX 1 e 1 EX 100", "EVAL redis.call('setex',KEYS[1],100,1) 1 f"),
 			map[string]string{"EXISTS a b c d e f": ":6", "EXPIRE a 200 GT": ":1", "EXPIRE b 50 LT": ":1"},
 		},
 		{

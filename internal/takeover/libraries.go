@@ -65,7 +65,7 @@ func (s *scratch) libraries() (libraries, error) {
 	return parseLibraries(bulk(reply))
 }
 
-// libraries returns those of a server. Servers before Redis 7 have none.
+// libraries returns a server's function libraries. Servers before Redis 7 have none.
 func (r *reader) libraries(ctx context.Context) (libraries, error) {
 	reply, err := r.conn.Do(ctx, "FUNCTION", "DUMP")
 	if refusal, ok := errors.AsType[respclient.ServerError](err); ok && strings.Contains(string(refusal), "unknown command") {

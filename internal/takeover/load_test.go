@@ -127,7 +127,8 @@ func TestLibrariesArriveOrAreNamed(t *testing.T) {
 	require.NoError(t, l.Open(t.Context(), s.options()))
 	require.NoError(t, l.Take(rdb.LibraryEntry(fmt.Appendf(nil, library, "mylib", 7))))
 	require.NoError(t, l.Close())
-	require.Equal(t, []string{`function library "mylib" (the cluster has it with different code; --replace overwrites it)`}, l.Refused().Names)
+	const want = `function library "mylib" (the cluster has it with different code; --replace overwrites it)`
+	require.Equal(t, []string{want}, l.Refused().Names)
 
 	found, err := Check(t.Context(), entries{all: []*rdb.Entry{rdb.LibraryEntry([]byte("#!js name=other\n"))}}, new(Rules))
 	require.NoError(t, err)

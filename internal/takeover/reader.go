@@ -80,7 +80,9 @@ func (r *reader) fetch(ctx context.Context, db int, keys [][]byte, f func(*rdb.E
 
 // fetchOwn is fetch for the keys that this node has. It returns the others, by redirect. asking is for keys that an ASK has
 // redirected here.
-func (r *reader) fetchOwn(ctx context.Context, db int, keys [][]byte, asking bool, f func(*rdb.Entry) error) (map[redirect][][]byte, error) {
+func (r *reader) fetchOwn(
+	ctx context.Context, db int, keys [][]byte, asking bool, f func(*rdb.Entry) error,
+) (map[redirect][][]byte, error) {
 	if err := r.choose(ctx, db); err != nil {
 		return nil, err
 	}

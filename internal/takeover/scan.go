@@ -37,7 +37,8 @@ func (s *scanned) misfits(r *Rules) []string {
 	if s.unread == nil || r.SkipTypes[rdb.Function] {
 		return nil
 	}
-	return []string{fmt.Sprintf("function libraries cannot be read (%v). Allow FUNCTION DUMP, or leave out with --skip-types function", s.unread)}
+	const advice = "Allow FUNCTION DUMP, or leave out with --skip-types function"
+	return []string{fmt.Sprintf("function libraries cannot be read (%v). %s", s.unread, advice)}
 }
 
 // Each implements Source.

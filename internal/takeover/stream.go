@@ -73,7 +73,7 @@ type stream struct {
 type changes struct {
 	keys      map[place]struct{}
 	libraries bool
-	since     time.Time // of the first change; zero: there is none
+	since     time.Time // of the first change, or zero
 }
 
 // begin connects as a replica, from a position on, or from now on if that is zero: then the server is

@@ -184,7 +184,7 @@ func (o *Origin) Inspect(ctx context.Context, cutover bool) (remarks []string, e
 			remarks = append(remarks, fmt.Sprintf("%s is a replica that has lost its primary, so its data may be stale.", server))
 		}
 		if info["min_slaves_good_slaves"] != "" {
-			remarks = append(remarks, fmt.Sprintf("%s counts kvctl for min-replicas-to-write while it is followed: raise that by one.", server))
+			remarks = append(remarks, fmt.Sprintf("%s counts kvctl as a replica: raise min-replicas-to-write by one meanwhile.", server))
 		}
 	}
 	return remarks, nil

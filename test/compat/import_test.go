@@ -115,7 +115,8 @@ func TestCutoverBringsEveryChange(t *testing.T) {
 		s := kind.start(t)
 		fillSource(t, kind, s, "a")
 		loadLibrary(t, s, "dropped", 1)
-		sendLines(t, s.Client, "XADD one 1-1 a b", "XADD two 1-1 a b", "XGROUP CREATE two g 0", "XADD three 1-1 a b", "XGROUP CREATE three g 0")
+		sendLines(t, s.Client, "XADD one 1-1 a b", "XADD two 1-1 a b", "XGROUP CREATE two g 0",
+			"XADD three 1-1 a b", "XGROUP CREATE three g 0")
 
 		c.kvctl(t, "import", s.url(), "--cutover", "--dry-run", "--hold", "1h")
 		require.Empty(t, dataOf(t, c.address))
@@ -199,7 +200,8 @@ func TestLargeStreamsAreImportedInParts(t *testing.T) {
 	const fill = `for i = 1, tonumber(ARGV[1]) do redis.call('XADD', KEYS[1], i .. '-1', 'f', string.rep('x', ARGV[2]) .. i) end return 1`
 	require.NoError(t, s.Eval(t.Context(), fill, []string{"long"}, 700, 100_000).Err())
 	require.NoError(t, s.Eval(t.Context(), fill, []string{"pending"}, 20_000, 1).Err())
-	sendLines(t, s.Client, "XGROUP CREATE pending g 0", "XREADGROUP GROUP g c STREAMS pending >", "XTRIM pending MAXLEN 5000", "MOVE pending 2")
+	sendLines(t, s.Client, "XGROUP CREATE pending g 0", "XREADGROUP GROUP g c STREAMS pending >",
+		"XTRIM pending MAXLEN 5000", "MOVE pending 2")
 	c.kvctl(t, "import", s.url(), "--cutover", "--hold", "1h")
 	require.Equal(t, dataOf(t, s.address), dataOf(t, c.address))
 }

@@ -15,7 +15,8 @@ func TestRareTypesAreReadOrSkipped(t *testing.T) {
 		"listpack of a 7.4 release candidate": {"\x17\x01h\x17" + listpack, "0 h: f=v@4102444800000"},
 		"note of Redis Enterprise":            {"\x6b\x05\x00\x01h\x01v", "0 h: v"},
 		"array": {
-			"\x1c\x01h\x04\x01\x02" + "\x00\x03\x01a" + "\x01\x0112345678" + "\x02\x0212345678" + "\x80\x00\x01\x86\xa0\x00\x02bc", "0 h: array",
+			"\x1c\x01h\x04\x01\x02" + "\x00\x03\x01a" + "\x01\x0112345678" + "\x02\x0212345678" + "\x80\x00\x01\x86\xa0\x00\x02bc",
+			"0 h: array",
 		},
 		"library": {"\xf5\x11#!lua NAME=\"h\"\r\n;", "0 h: function"},
 	} {
