@@ -373,6 +373,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/catalog # an append-only file is executed
             - github.com/ringkv/ringkv/internal/kv/command
             - github.com/ringkv/ringkv/internal/kv/keyspace # stream IDs
+            - github.com/ringkv/ringkv/internal/kv/types/scripts # scripts and libraries in such a file
             - github.com/ringkv/ringkv/internal/kv/rdb
             - github.com/ringkv/ringkv/internal/kv/ring # what slot a key is in
             - github.com/ringkv/ringkv/internal/kv/store

@@ -12,6 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kv/types/scripts"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -52,7 +53,7 @@ func (s *scratch) function(args [][]byte) ([]byte, error) {
 	}
 	internal := "ringkv.scripts"
 	if spec.IsWrite() {
-		internal = "ringkv.library"
+		internal, args = "ringkv.library", scripts.LibraryChange(args, command.LatestFormat)
 	}
 	return s.run(catalog.Commands.Lookup([]byte(internal)), append(words(internal), args...))
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/types/scripts"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -36,6 +37,9 @@ func (s *scratch) do(args [][]byte) ([]byte, error) {
 func (s *scratch) run(spec *command.Spec, args [][]byte) ([]byte, error) {
 	if spec.Run == nil {
 		return nil, respclient.ServerError("ERR this command does not act on keys")
+	}
+	if scripts.Runs(spec) && spec.Flags&command.Internal == 0 { // in the newest dialect of Lua; no log entry is made here
+		spec, args = scripts.Command(spec, args, &scripts.Asker{Format: command.LatestFormat})
 	}
 	call := command.NewCall(spec, args, 2)
 	call.Run(&s.Context)

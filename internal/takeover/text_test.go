@@ -46,3 +46,11 @@ func TestABadLineIsNamed(t *testing.T) {
 		require.Contains(t, problem, want, "%q", text)
 	}
 }
+
+func TestScriptsInAFileRunAsInRedis(t *testing.T) {
+	s, misfits := imported(t, []byte(`EVAL "local ttl = 60; ttl = ARGV[1] and 1; redis.call('set', 'a', tostring(ttl))" 0
+FUNCTION LOAD "#!lua name=l\nredis.register_function('f', function() local goto = 1 return goto end)"`), Rules{})
+	require.Empty(t, misfits)
+	require.Equal(t, "$3 nil", do(s.c, "GET a"))
+	require.Contains(t, do(s.c, "FUNCTION LIST WITHCODE"), "goto")
+}
