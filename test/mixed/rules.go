@@ -11,13 +11,14 @@ import (
 // them writes.
 const orderAcrossPartitions = false
 
-// Rules say what the system under test promises. The zero value fits any ringkv cluster whose nodes share a clock.
+// Rules say what the system under test promises. The zero value fits any ringkv cluster.
 type Rules struct {
 	// Partition returns the partition of a key at the end of the run. Partitions only split, so keys that are together
 	// then have always been. If nil, only keys of one slot are known to be together.
 	Partition func(key string) uint32
-	// ClocksDiffer allows a key that one operation saw expired to be there for a later one, which another clock judged.
-	ClocksDiffer bool
+	// ExpiryIsFinal forbids that a key which one operation saw expired is there for a later one. It cannot hold where
+	// the clocks of nodes differ.
+	ExpiryIsFinal bool
 }
 
 // ordered reports whether b must take effect after a, which precedes it in a pipeline.

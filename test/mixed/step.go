@@ -60,6 +60,15 @@ func split(o *operation, guarding map[*operation]bool) (steps []*step) {
 	case answered && o.reply == replyNil && (o.watch != nil || blocks(command)): // aborted, or timed out
 	case command == nil:
 		s := &step{choices: [][]*call{o.calls}, reply: o.reply}
+		if o.multi && len(o.elements) == len(o.calls) { // a full node may refuse a script within a transaction
+			var calls []*call
+			for i, c := range o.calls {
+				if !isRefusal(o.elements[i]) {
+					calls = append(calls, c)
+				}
+			}
+			s.choices, s.reply = [][]*call{calls}, array(slices.DeleteFunc(slices.Clone(o.elements), isRefusal)...)
+		}
 		if guarding[o.watch] {
 			s.guards = o.watch.keys()
 		}
@@ -121,7 +130,7 @@ func (s *step) results(from *state, rules Rules, yield func(reply string, next *
 				switch e, was := &next[i], &before[i]; {
 				case e.exists != was.exists && keyTypes[i] != streamKey || e.value != was.value:
 					e.watchers = 0
-				case rules.ClocksDiffer && !e.exists:
+				case !rules.ExpiryIsFinal && !e.exists:
 					*e = start[i]
 				}
 			}

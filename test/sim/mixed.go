@@ -82,7 +82,7 @@ func (m *mixedLoad) readBack() {
 
 func (m *mixedLoad) check() {
 	for _, set := range m.sets {
-		if err := set.Check(mixed.Rules{Partition: m.w.partitionOf, ClocksDiffer: true}, &m.summary); err != nil {
+		if err := set.Check(mixed.Rules{Partition: m.w.partitionOf}, &m.summary); err != nil {
 			m.w.fail("mixed workload: %v", err)
 			return
 		}
