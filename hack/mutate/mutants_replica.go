@@ -123,19 +123,15 @@ var replicaMutants = []mutant{
 		file: "internal/kv/command/context.go", in: "func (p *Contexts) Read(",
 		old: `	ctx.Store, ctx.Now, ctx.Partition, ctx.Partitions, ctx.Databases = st, now, partition, partitions, databases
 	ctx.brief, ctx.long = c.Brief, false
-	st.RLock()
-	if c.Astray = partitions > 1 && c.IsAstray(st); c.Astray {
+	if c.Brief {
+		ctx.long = !p.brief.rLock(&st.RWMutex)
+	} else {
+		st.RLock()
+	}
+	if !ctx.long {
+		c.readLocked(ctx)
 		st.RUnlock()
-		p.pool.Put(ctx)
-		return
 	}
-	if c.Locked = st.Documents(store.Transactions) > 0 && c.meetsLock(st, partition); !c.Locked {
-		c.Run(ctx)
-		if c.Witness != nil {
-			c.Witness.Executed(partition, Revisions{st.Revision(), st.Revision(), st.Revision()})
-		}
-	}
-	st.RUnlock()
 	if c.TakesLong = ctx.long; ctx.long {
 		c.Out.Reset() // a transaction has begun with its reply
 	}
@@ -144,19 +140,15 @@ var replicaMutants = []mutant{
 		ctx.Store = st
 	}
 	ctx.brief, ctx.long = c.Brief, false
-	st.RLock()
-	if c.Astray = partitions > 1 && c.IsAstray(st); c.Astray {
+	if c.Brief {
+		ctx.long = !p.brief.rLock(&st.RWMutex)
+	} else {
+		st.RLock()
+	}
+	if !ctx.long {
+		c.readLocked(ctx)
 		st.RUnlock()
-		p.pool.Put(ctx)
-		return
 	}
-	if c.Locked = st.Documents(store.Transactions) > 0 && c.meetsLock(st, partition); !c.Locked {
-		c.Run(ctx)
-		if c.Witness != nil {
-			c.Witness.Executed(partition, Revisions{st.Revision(), st.Revision(), st.Revision()})
-		}
-	}
-	st.RUnlock()
 	if c.TakesLong = ctx.long; ctx.long {
 		c.Out.Reset() // a transaction has begun with its reply
 	}

@@ -21,7 +21,7 @@ var togetherMutants = []mutant{
 	},
 	{
 		name: "read what is locked", breaks: "nobody sees half of a transaction over several partitions",
-		file: "internal/kv/command/context.go", in: "func (p *Contexts) Read(", old: "c.meetsLock(st, partition)", new: "c.meetsLock(st, partition) && false",
+		file: "internal/kv/command/context.go", in: "func (c *Call) readLocked(", old: "c.meetsLock(st, partition)", new: "c.meetsLock(st, partition) && false",
 		killers: []killer{ofOneMoment},
 	},
 	{

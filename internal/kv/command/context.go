@@ -172,15 +172,26 @@ func (p *Contexts) Read(c *Call, st *store.Store, now int64, partition, partitio
 	}
 	ctx.Store, ctx.Now, ctx.Partition, ctx.Partitions, ctx.Databases = st, now, partition, partitions, databases
 	ctx.brief, ctx.long = c.Brief, false
-	if !c.Brief {
+	if c.Brief {
+		ctx.long = !p.brief.rLock(&st.RWMutex)
+	} else {
 		st.RLock()
-	} else if c.TakesLong = !p.brief.rLock(&st.RWMutex); c.TakesLong {
-		p.pool.Put(ctx)
-		return
 	}
-	if c.Astray = partitions > 1 && c.IsAstray(st); c.Astray {
+	if !ctx.long {
+		c.readLocked(ctx)
 		st.RUnlock()
-		p.pool.Put(ctx)
+	}
+	if c.TakesLong = ctx.long; ctx.long {
+		c.Out.Reset() // a transaction has begun with its reply
+	}
+	ctx.Store = nil
+	p.pool.Put(ctx)
+}
+
+// readLocked runs a read while the caller holds the lock of the context's store.
+func (c *Call) readLocked(ctx *Context) {
+	st, partition := ctx.Store, ctx.Partition
+	if c.Astray = ctx.Partitions > 1 && c.IsAstray(st); c.Astray {
 		return
 	}
 	if c.Locked = st.Documents(store.Transactions) > 0 && c.meetsLock(st, partition); !c.Locked {
@@ -193,10 +204,4 @@ func (p *Contexts) Read(c *Call, st *store.Store, now int64, partition, partitio
 			c.Witness.Executed(partition, Revisions{st.Revision(), st.Revision(), st.Revision()})
 		}
 	}
-	st.RUnlock()
-	if c.TakesLong = ctx.long; ctx.long {
-		c.Out.Reset() // a transaction has begun with its reply
-	}
-	ctx.Store = nil
-	p.pool.Put(ctx)
 }
