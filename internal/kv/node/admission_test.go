@@ -15,6 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/capacity"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
+	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
 const mib = 1 << 20
@@ -192,4 +193,39 @@ func TestDeletingWhatTheRefusalAsksForFreesTheVolumesOfFollowers(t *testing.T) {
 	for range 24 * 16 { // the size of the volumes
 		require.Equal(t, "+OK\r\n", s.do("SET", "0", value))
 	}
+}
+
+func TestAFollowerWithoutMemoryForTwoStatesCatchesUpFromASnapshot(t *testing.T) {
+	t.Parallel()
+	var seats []*seat
+	for i := range 3 {
+		s := seatOn(t, fmt.Sprintf("/n%d", i+1))
+		s.fs, s.log, s.memoryLimit = crashfs.New(), wal.Options{SegmentBytes: 64 << 10, RetainBytes: -1}, 2*mib
+		s.start()
+		seats = append(seats, s)
+	}
+	m := testMap(seats, 1, 3)
+	m.Settings.CompactionOperations = 100
+	publish(t, m, seats...)
+	waitReady(t, seats...)
+	lagging, others := followerOf(seats)
+	write := func(letter string) {
+		for from := 0; from < 1200; from += 50 {
+			require.Empty(t, others[0].pipeline(50, func(i int) []string {
+				return []string{"SET", strconv.Itoa(from + i), strings.Repeat(letter, 1000)}
+			}))
+		}
+	}
+	write("a")
+	last := lagging.node.replica(0)
+	lagging.stopNoticed(others...)
+	write("b")
+	for _, s := range others {
+		require.Eventually(t, func() bool { return s.node.log.Group(0).FirstIndex() > last.Status().LastIndex+5 }, patience, time.Millisecond)
+	}
+	lagging.start()
+	require.Eventually(t, func() bool { return hash(lagging, 0) == hash(others[0], 0) }, patience, 20*time.Millisecond)
+	require.False(t, lagging.node.admission.Fits(lagging.node.log.Group(0).Snapshot().Size))
+	write("c")
+	require.Eventually(t, func() bool { return hash(lagging, 0) == hash(others[0], 0) }, patience, 20*time.Millisecond)
 }

@@ -38,6 +38,7 @@ type seat struct {
 	http *http.Server
 
 	callTimeout  time.Duration
+	memoryLimit  uint64
 	requireLogin bool
 	openRestore  func(cluster.BackupPlace) (bucket.Bucket, error)
 	openBackups  func(cluster.BackupPlace) (bucket.Bucket, error)
@@ -68,6 +69,7 @@ func (s *seat) start() {
 	}
 	n, err := Open(Options{
 		FS: cmp.Or[vfs.FS](s.fs, vfs.OS{}), Dir: s.dir, Name: s.name, PeerAddress: s.address(), RESPAddress: s.name + ":6379", ClusterAddress: s.clusterAddress(), Log: s.log, RequireLogin: s.requireLogin, OpenRestore: s.openRestore, OpenBackups: s.openBackups,
+		MemoryLimit: s.memoryLimit,
 		CallTimeout: cmp.Or(s.callTimeout, patience), // an election may take its time on a busy machine
 		Logger:      slog.New(slog.NewTextHandler(s.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
 	})
