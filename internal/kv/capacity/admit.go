@@ -14,8 +14,8 @@ type Demand struct {
 	Growth int64
 }
 
-// Patience says how long a write can wait.
-type Patience struct {
+// Urgency says how long a write can wait.
+type Urgency struct {
 	// Since is when the write arrived, in milliseconds since the Unix epoch. What had expired by then is deleted before
 	// the write is refused.
 	Since int64
@@ -53,7 +53,7 @@ type Verdict struct {
 	Node     string // its name
 	// Used is the live memory or the data on the volume, and Limit how large that may be.
 	Used, Limit int64
-	// Growth is that of the write on this node.
+	// Growth is what the write would add to the node.
 	Growth int64
 }
 
@@ -61,7 +61,7 @@ type Verdict struct {
 // almost full node would go one at a time.
 const overshootShare = 64
 
-// staleReports is how many reports of a leader may be under way while the others still count on the room that it has used.
+// staleReports is how many reports of a leader may be in flight while the others still count on the room that it has used.
 const staleReports = 3
 
 // logShares: a tight volume grants 1/logShares of its log room in each logPeriod, and at least minLogGrant bytes.
@@ -95,10 +95,10 @@ func (l *Ledger) reserve(partition uint32, bytes int64) {
 
 // Admit decides about a write to a partition that this node leads. An admitted write counts as in flight until Update
 // says otherwise.
-func (l *Ledger) Admit(now int64, d Demand, p Patience) Verdict {
+func (l *Ledger) Admit(now int64, d Demand, u Urgency) Verdict {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	v := l.judge(now, []Demand{d}, p)
+	v := l.judge(now, []Demand{d}, u)
 	if v.Outcome != Admit {
 		return v
 	}
@@ -114,15 +114,15 @@ func (l *Ledger) Admit(now int64, d Demand, p Patience) Verdict {
 }
 
 // Check is Admit without a reservation, for any partition.
-func (l *Ledger) Check(now int64, d Demand, p Patience) Verdict {
+func (l *Ledger) Check(now int64, d Demand, u Urgency) Verdict {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.judge(now, []Demand{d}, p)
+	return l.judge(now, []Demand{d}, u)
 }
 
 // Hold decides about a transaction that this node coordinates. The growth of an admitted one counts as in flight until
 // Release.
-func (l *Ledger) Hold(now int64, demands []Demand, p Patience) (v Verdict) {
+func (l *Ledger) Hold(now int64, demands []Demand, u Urgency) (v Verdict) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	total := int64(0)
@@ -130,7 +130,7 @@ func (l *Ledger) Hold(now int64, demands []Demand, p Patience) (v Verdict) {
 		total += d.Carried + d.Growth
 	}
 	if !l.hasCredit(total) {
-		v = l.judge(now, demands, p)
+		v = l.judge(now, demands, u)
 	}
 	if v.Outcome == Admit {
 		for _, d := range demands {
@@ -170,7 +170,7 @@ func (l *Ledger) Storage(now int64) Verdict {
 }
 
 // judge returns the worst verdict of the nodes that a write concerns.
-func (l *Ledger) judge(now int64, demands []Demand, p Patience) (worst Verdict) {
+func (l *Ledger) judge(now int64, demands []Demand, u Urgency) (worst Verdict) {
 	l.project(now)
 	for _, n := range l.nodes {
 		sum, concerned := Demand{}, false
@@ -182,14 +182,14 @@ func (l *Ledger) judge(now int64, demands []Demand, p Patience) (worst Verdict) 
 		if !concerned {
 			continue
 		}
-		v := n.judgeLog(now, p, n == &l.self)
+		v := n.judgeLog(now, u, n == &l.self)
 		for _, g := range n.gauges() {
-			if next := n.judgeGauge(g, sum, p); next.Outcome > v.Outcome || next.Outcome == Refuse && v.Resource == Log {
+			if next := n.judgeGauge(g, sum, u); next.Outcome > v.Outcome || next.Outcome == Refuse && v.Resource == Log {
 				v = next
 			}
 		}
 		if n == &l.self && v.Outcome == Admit {
-			v = l.judgeGarbage(now, p)
+			v = l.judgeGarbage(now, u)
 		}
 		if v.Outcome > worst.Outcome {
 			worst = v
@@ -198,12 +198,12 @@ func (l *Ledger) judge(now int64, demands []Demand, p Patience) (worst Verdict) 
 	return worst
 }
 
-func (n *node) judgeGauge(g gauge, d Demand, p Patience) Verdict {
+func (n *node) judgeGauge(g gauge, d Demand, u Urgency) Verdict {
 	if !g.limited {
 		return Verdict{}
 	}
 	if g.used+g.weight*d.Growth >= g.limit {
-		if n.due < p.Since && !p.Overdue {
+		if n.due < u.Since && !u.Overdue {
 			return Verdict{Outcome: Wait}
 		}
 		return n.refusal(g, d.Growth)
@@ -229,14 +229,14 @@ func (n *node) refusal(g gauge, growth int64) Verdict {
 }
 
 // judgeLog spreads the room that a tight volume has for its log over the time that its snapshot takes.
-func (n *node) judgeLog(now int64, p Patience, isSelf bool) Verdict {
+func (n *node) judgeLog(now int64, u Urgency, isSelf bool) Verdict {
 	switch {
 	case !n.Disk.Tight:
-	case n.Disk.LogRoom == 0 && p.Overdue:
+	case n.Disk.LogRoom == 0 && u.Overdue:
 		return Verdict{Outcome: Refuse, Resource: Log, Node: n.Name}
 	case n.Disk.LogRoom == 0:
 		return Verdict{Outcome: Wait}
-	case p.Overdue, !isSelf && now-n.heardAt >= reportFresh:
+	case u.Overdue, !isSelf && now-n.heardAt >= reportFresh:
 	case n.logged >= max(n.Disk.LogRoom/logShares/max(n.leaders, 1), minLogGrant):
 		return Verdict{Outcome: Wait}
 	}
@@ -244,10 +244,10 @@ func (n *node) judgeLog(now int64, p Patience, isSelf bool) Verdict {
 }
 
 // judgeGarbage slows writes down while snapshots pin too much. It refuses one only to keep the process alive.
-func (l *Ledger) judgeGarbage(now int64, p Patience) Verdict {
+func (l *Ledger) judgeGarbage(now int64, u Urgency) Verdict {
 	switch h := &l.heap; {
 	case !h.mustSlowDown(now):
-	case !p.Overdue:
+	case !u.Overdue:
 		return Verdict{Outcome: Wait}
 	case h.isExhausted():
 		return Verdict{Outcome: Refuse, Resource: Pinned, Node: l.self.Name, Used: h.Live + h.Garbage, Limit: h.Limit}
@@ -257,7 +257,7 @@ func (l *Ledger) judgeGarbage(now int64, p Patience) Verdict {
 
 // Delay tracks how long a write has waited for room. The zero value is a write that has not been looked at.
 type Delay struct {
-	since int64 // see Patience.Since
+	since int64 // see Urgency.Since
 	until int64
 }
 
@@ -269,7 +269,7 @@ func (d *Delay) Begin(now, wall, deadline int64) {
 	}
 }
 
-// Patience returns the state of the wait.
-func (d *Delay) Patience(now int64) Patience {
-	return Patience{Since: d.since, Overdue: now >= d.until}
+// Urgency returns the state of the wait.
+func (d *Delay) Urgency(now int64) Urgency {
+	return Urgency{Since: d.since, Overdue: now >= d.until}
 }

@@ -24,7 +24,7 @@ const (
 type Disk struct {
 	// Known is false if the size of the volume is not.
 	Known bool
-	// DataLimit bounds the data of all replicas plus, once more, that of the largest. It is negative if other files
+	// DataLimit bounds the data of all replicas plus, once more, the data of the largest. It is negative if other files
 	// leave too little room even for the log.
 	DataLimit int64
 	// Tight is set if the log must be compacted soon. LogRoom is then how much it may grow until that is done.

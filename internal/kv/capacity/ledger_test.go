@@ -23,7 +23,7 @@ func leading(partition uint32, bytes int64) Replica {
 }
 
 func outcome(l *Ledger, now int64, partition uint32) Outcome {
-	return l.Check(now, Demand{Partition: partition, Carried: 100}, Patience{Since: 1000}).Outcome
+	return l.Check(now, Demand{Partition: partition, Carried: 100}, Urgency{Since: 1000}).Outcome
 }
 
 func TestAFullFollowerStopsOnlyItsPartitionsAndNotForever(t *testing.T) {
@@ -32,7 +32,7 @@ func TestAFullFollowerStopsOnlyItsPartitionsAndNotForever(t *testing.T) {
 	l.Update(leading(1, 10*mib), Garbage{})
 	l.Receive(0, "b", Report{Name: "b", MemoryLimit: 64 * mib, Replicas: []Replica{follower(0, 10*mib), leading(2, 54*mib)}})
 	require.False(t, l.TryReserve(0, 1))
-	require.Equal(t, Verdict{Outcome: Refuse, Node: "b", Used: 64 * mib, Limit: 64 * mib}, l.Check(0, Demand{}, Patience{}))
+	require.Equal(t, Verdict{Outcome: Refuse, Node: "b", Used: 64 * mib, Limit: 64 * mib}, l.Check(0, Demand{}, Urgency{}))
 	require.Equal(t, Admit, outcome(l, 0, 1))
 	require.Zero(t, l.Room(0, 0))
 	require.EqualValues(t, math.MaxInt64, l.Room(0, 1))
@@ -56,15 +56,15 @@ func TestWritesInFlightAddUp(t *testing.T) {
 	l := New("a", 100*mib)
 	l.Update(leading(0, 10*mib), Garbage{})
 	grow := Demand{Growth: 60 * mib}
-	require.Equal(t, Admit, l.Admit(0, grow, Patience{}).Outcome)
-	require.Equal(t, Wait, l.Admit(0, grow, Patience{}).Outcome)
+	require.Equal(t, Admit, l.Admit(0, grow, Urgency{}).Outcome)
+	require.Equal(t, Wait, l.Admit(0, grow, Urgency{}).Outcome)
 	l.Update(leading(0, 10*mib), Garbage{})
-	require.Equal(t, Admit, l.Hold(0, []Demand{grow}, Patience{}).Outcome, "the first added nothing")
-	require.Equal(t, Wait, l.Admit(0, grow, Patience{}).Outcome)
+	require.Equal(t, Admit, l.Hold(0, []Demand{grow}, Urgency{}).Outcome, "the first added nothing")
+	require.Equal(t, Wait, l.Admit(0, grow, Urgency{}).Outcome)
 	l.Release([]Demand{grow})
 	l.Update(leading(0, 70*mib), Garbage{})
-	require.Equal(t, Refuse, l.Admit(0, Demand{Growth: 31 * mib}, Patience{}).Outcome)
-	require.Equal(t, Admit, l.Admit(0, Demand{Growth: 29 * mib}, Patience{}).Outcome)
+	require.Equal(t, Refuse, l.Admit(0, Demand{Growth: 31 * mib}, Urgency{}).Outcome)
+	require.Equal(t, Admit, l.Admit(0, Demand{Growth: 29 * mib}, Urgency{}).Outcome)
 }
 
 // Five leaders fill one node as fast as they may, and hear of each other two rounds late.
@@ -91,7 +91,7 @@ func TestLeadersShareTheRoomOfAFollower(t *testing.T) {
 		}
 		for i, l := range ledgers {
 			l.Announce(now, func(b []byte) { reports[i], _ = Decode(b) })
-			for l.Admit(now, Demand{Partition: uint32(i), Growth: mib / 4}, Patience{}).Outcome == Admit {
+			for l.Admit(now, Demand{Partition: uint32(i), Growth: mib / 4}, Urgency{}).Outcome == Admit {
 				sizes[i], total = sizes[i]+mib/4, total+mib/4
 				l.Update(leading(uint32(i), sizes[i]), Garbage{})
 			}
@@ -106,7 +106,7 @@ func TestWritesWaitForKeysThatHadExpired(t *testing.T) {
 	full.Due = 999
 	l.Update(full, Garbage{})
 	require.Equal(t, Wait, outcome(l, 0, 0))
-	require.Equal(t, Refuse, l.Check(0, Demand{}, Patience{Since: 1000, Overdue: true}).Outcome)
+	require.Equal(t, Refuse, l.Check(0, Demand{}, Urgency{Since: 1000, Overdue: true}).Outcome)
 	full.Due = 1000
 	l.Update(full, Garbage{})
 	require.Equal(t, Refuse, outcome(l, 0, 0))
@@ -126,7 +126,7 @@ func TestPinnedGarbageSlowsWritesDownWithinItsAllowance(t *testing.T) {
 	require.Less(t, garbage, int64(40*mib))
 	require.True(t, l.SnapshotsShouldHurry())
 	require.True(t, l.IsStarved())
-	require.Equal(t, Admit, l.Check(10*second, Demand{}, Patience{Overdue: true}).Outcome)
+	require.Equal(t, Admit, l.Check(10*second, Demand{}, Urgency{Overdue: true}).Outcome)
 	p, _ := l.Update(leading(0, 60*mib), Garbage{Bytes: garbage, Compactable: true})
 	require.True(t, p.Collect)
 	require.False(t, l.MaySnapshot())

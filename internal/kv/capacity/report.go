@@ -58,7 +58,7 @@ func flags(first, second bool) (bits int64) {
 	return bits
 }
 
-// Decode reads an encoded report. It returns false if b is none.
+// Decode reads an encoded report. It returns false if b is not a report.
 func Decode(b []byte) (r Report, ok bool) {
 	b, ok = bytes.CutPrefix(b, []byte(reportMagic))
 	next := func() int64 {

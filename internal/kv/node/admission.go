@@ -142,7 +142,7 @@ func (a *admission) Admit(r *replica.Replica, writes []*replica.Request) (result
 		var v capacity.Verdict
 		if needsRoom(c) {
 			d := demandOf(partition, st, c.Call)
-			if v = a.ledger.Admit(now, d, c.Delay.Patience(now)); v.Outcome == capacity.Admit {
+			if v = a.ledger.Admit(now, d, c.Delay.Urgency(now)); v.Outcome == capacity.Admit {
 				result.Bytes += d.Carried + d.Growth
 			}
 		}
@@ -178,7 +178,7 @@ func (a *admission) refuseEarly(partition uint32, c *command.Call) bool {
 	if c.Spec.Flags&command.DenyOOM == 0 {
 		return false
 	}
-	v := a.ledger.Check(a.clock.Monotonic(), capacity.Demand{Partition: partition}, capacity.Patience{Since: a.clock.WallMillis()})
+	v := a.ledger.Check(a.clock.Monotonic(), capacity.Demand{Partition: partition}, capacity.Urgency{Since: a.clock.WallMillis()})
 	return v.Outcome == capacity.Refuse && a.refuse(c, v)
 }
 

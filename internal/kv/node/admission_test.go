@@ -130,7 +130,7 @@ func TestAFullFollowerRefusesWritesUntilItIsGone(t *testing.T) {
 	require.Eventually(t, func() bool { return others[0].do("COPY", "0", "more") == ":1\r\n" }, patience, 100*time.Millisecond)
 }
 
-// Keys a to d lie in four partitions.
+// Keys a to d belong to four partitions.
 func TestCrossPartitionTransactionsNeedRoomForAllParts(t *testing.T) {
 	t.Parallel()
 	seats := startSpreading(t, 3, 8, 3)
@@ -171,7 +171,7 @@ func TestDeletingWhatTheRefusalAsksForFreesTheVolumesOfFollowers(t *testing.T) {
 		f.fs.(*crashfs.FS).SetSize(24 * mib)
 	}
 	require.Eventually(t, func() bool {
-		v := s.node.admission.ledger.Check(s.node.clock.Monotonic(), capacity.Demand{Growth: 12 * mib}, capacity.Patience{})
+		v := s.node.admission.ledger.Check(s.node.clock.Monotonic(), capacity.Demand{Growth: 12 * mib}, capacity.Urgency{})
 		return v.Outcome == capacity.Refuse
 	}, patience, time.Millisecond, "the leader has heard")
 

@@ -24,7 +24,7 @@ var (
 	descLedKeys    = desc("leader_keys", "Keys in the partitions that this node leads.")
 	descData       = desc("data_bytes", "Bytes of keys and values in the replicas on this node.")
 	descMemory     = desc("memory_used_bytes", "Memory that the data takes.")
-	descGarbage    = desc("memory_garbage_bytes", "Memory of overwritten and deleted data that is not freed yet; it does not count against the limit.")
+	descGarbage    = desc("memory_garbage_bytes", "Memory of overwritten and deleted data that is not freed yet.")
 	descDiskData   = desc("disk_data_bytes", "Size of a snapshot of all replicas.")
 	descDiskLimit  = desc("disk_data_limit_bytes", "Size of the data at which writes are refused, so that the next snapshot fits.")
 	descMemLimit   = desc("memory_limit_bytes", "Most memory that the data may take; 0 means no limit.")

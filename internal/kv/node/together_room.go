@@ -22,7 +22,7 @@ func (t *together) allowShrinking() {
 	a := t.node.admission
 	now := a.clock.Monotonic()
 	t.plan.CheckedLater = slices.ContainsFunc(t.plan.Places, func(at *command.Place) bool {
-		return a.ledger.Check(now, capacity.Demand{Partition: at.Partition}, capacity.Patience{Overdue: true}).Outcome == capacity.Refuse
+		return a.ledger.Check(now, capacity.Demand{Partition: at.Partition}, capacity.Urgency{Overdue: true}).Outcome == capacity.Refuse
 	})
 }
 
@@ -52,7 +52,7 @@ func (t *together) withRoom(participants []*command.Place, commit func()) {
 	a := t.node.admission
 	now := a.clock.Monotonic()
 	t.delay.Begin(now, a.clock.WallMillis(), t.deadline())
-	switch v := a.ledger.Hold(now, demands, t.delay.Patience(now)); {
+	switch v := a.ledger.Hold(now, demands, t.delay.Urgency(now)); {
 	case v.Outcome == capacity.Admit:
 		t.demands = demands
 		commit()
