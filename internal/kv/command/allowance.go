@@ -100,7 +100,7 @@ func (c *Call) Allowance() *Allowance { return c.Out.allowance }
 // ChargeTo has the call's reply charged to the allowance of the call that it is a part of, which may be nil.
 func (c *Call) ChargeTo(a *Allowance) { c.Out.allowance = a }
 
-// WillCopy notes that the reply is going to be copied once, into that of a whole call or into a frame. It is called before
+// WillCopy notes that the reply is going to be copied once, into a merged reply or into a frame. It is called before
 // the call or its parts are executed. a may be nil.
 func (a *Allowance) WillCopy() {
 	if a != nil {

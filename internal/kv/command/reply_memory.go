@@ -133,12 +133,13 @@ func (r *Reply) longest() int {
 }
 
 // doubling returns up to which size the buffer of a read grows without a second run. What was reserved for a deferred call
-// is only enough for the exact size.
+// is only enough for the exact size, and on a small node the outgrown buffers must not take the place of the final one.
 func (r *Reply) doubling() int {
-	if r.allowance.account.prepaid {
+	account := r.allowance.account
+	if account.prepaid {
 		return freeReply
 	}
-	return doublingReply
+	return int(min(account.Budget().Capacity()/256, doublingReply))
 }
 
 // resize moves the reply into a buffer of that size, if the allowance has room for it.

@@ -58,9 +58,9 @@ func TestADeferredReadIsMeasuredExactly(t *testing.T) {
 	st := storeAfter(t, lines...)
 	var contexts command.Contexts
 	for _, line := range []string{
-		"MGET a" + long + " none b" + long, "LRANGE l 0 -1", "SMEMBERS s", "SUNION s s", "HGETALL h", "HSCAN h 0", "ZRANGE z 0 -1 WITHSCORES",
-		"XRANGE x - +", "XREAD STREAMS x 0", "XINFO STREAM x FULL", "KEYS *", "SCAN 0 COUNT 1000", "SORT_RO l ALPHA", "DUMP l",
-		"GEOSEARCH g FROMLONLAT 13 38 BYRADIUS 1 km ASC WITHCOORD WITHDIST",
+		"MGET a" + long + " none b" + long, "LRANGE l 0 -1", "SMEMBERS s", "SUNION s s", "HGETALL h", "HSCAN h 0",
+		"ZRANGE z 0 -1 WITHSCORES", "XRANGE x - +", "XREAD STREAMS x 0", "XINFO STREAM x FULL", "KEYS *", "SCAN 0 COUNT 1000",
+		"SORT_RO l ALPHA", "DUMP l", "GEOSEARCH g FROMLONLAT 13 38 BYRADIUS 1 km ASC WITHCOORD WITHDIST",
 	} {
 		for proto := uint8(2); proto <= 3; proto++ {
 			whole, c := callOfLine(line, proto), callOfLine(line, proto)
@@ -82,6 +82,18 @@ func TestADeferredReadIsMeasuredExactly(t *testing.T) {
 			require.True(t, bytes.Equal(whole.Out.Buf, c.Out.Buf), "%.20s", line)
 		}
 	}
+}
+
+// The leader of a forwarded read does not wait for memory, so the read has to succeed in one attempt when the budget is free.
+func TestAReplyThatFitsAnIdleBudgetIsNotDeferred(t *testing.T) {
+	var account command.Account
+	account.Init(budget.New(384<<20, func() uint64 { return 384 << 20 }), budget.Forwarded)
+	account.Window = budget.Unlimited
+	c := callOfLine("MGET"+strings.Repeat(" big", 30), 2)
+	c.Charge(&account, true)
+	c.Allowance().WillCopy()
+	new(command.Contexts).Read(c, storeAfter(t, "SETRANGE big 1048575 x"), 1, 0, 1, ring.Spread)
+	require.Greater(t, len(c.Out.Buf), 30<<20)
 }
 
 // Replicas leave out different parts of a long reply, which must not show in the Decision that they store.

@@ -242,7 +242,7 @@ func (c *conn) reserve() {
 }
 
 // settleReplies releases the memory of a group whose replies were all taken and whose long buffers were dropped. The short
-// ones are kept for the next group, as long as those of all connections take less than an eighth of the budget.
+// ones are kept for the next group, as long as all kept buffers together take less than an eighth of the budget.
 func (c *conn) settleReplies() {
 	p := &c.backpressure
 	if p.account.Held() == 0 && p.first == nil {

@@ -10,7 +10,7 @@ const (
 	// requestCopies is how often a write is in memory until it is applied: in the connection's buffer, in its log entry, and
 	// on its way to the disk and to the other replicas.
 	requestCopies = 4
-	// argumentBytes is the memory that an argument takes besides its text, and queuedBytes that of a command in a transaction.
+	// argumentBytes is the memory that an argument takes besides its text, and queuedBytes is the same for a queued command.
 	argumentBytes = 100
 	queuedBytes   = 200
 )
