@@ -17,7 +17,7 @@ func (t *Table) Apply(c *Context, args [][]byte, r *Reply) error {
 	if spec == nil || !spec.IsWrite() {
 		return fmt.Errorf("%.64q with %d arguments is no write that this build knows: %w", args[0], len(args)-1, ErrNotApplicable)
 	}
-	c.Table, c.hasRead = t, false
+	c.Table, c.hasRead, c.Published = t, false, false
 	c.Execute(spec, args, r)
 	return nil
 }
@@ -26,7 +26,7 @@ func (t *Table) Apply(c *Context, args [][]byte, r *Reply) error {
 // Executed hears of each.
 func (c *Context) Execute(spec *Spec, args [][]byte, r *Reply) {
 	from := len(r.Buf)
-	c.noteRead(spec)
+	c.noteRead(spec, args)
 	revision, commands := c.Store.Revision(), c.Store.Commands()
 	spec.Run(c, args, r)
 	if c.Store.Revision() != revision && c.Store.Commands() == commands && !c.same { // else those inside of it were counted

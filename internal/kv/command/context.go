@@ -31,11 +31,15 @@ type Context struct {
 	Served []uint64
 	// InScript: a script has called the command.
 	InScript bool
+	// InLegacyScript: that script is from a batch format before 5, so commands must reply as they did then.
+	InLegacyScript bool
 	// Fed, if set, hears of each key that a script may have added something to.
 	Fed func(key []byte)
 	// Messages are what commands have published. Who runs the context sends them, if it led the partition
 	// then, and empties it.
 	Messages []Message
+	// Published: a script of the command that Apply ran last has published a message.
+	Published bool
 	// Executed, if set, is called after each command that Execute ran, with its reply.
 	Executed func(spec *Spec, args [][]byte, reply []byte)
 
@@ -66,6 +70,7 @@ type Context struct {
 
 	hasRead bool // see noteRead
 	readAt  uint64
+	reads   *ReadSet // see CollectReads
 
 	grown int64 // see Grown
 
@@ -196,7 +201,9 @@ func (c *Call) readLocked(ctx *Context) {
 	}
 	if c.Locked = st.Documents(store.Transactions) > 0 && c.meetsLock(st, partition); !c.Locked {
 		ctx.checkLocks, ctx.metLock = !c.ReadAny && st.Documents(store.Transactions) > 0, false
+		ctx.CollectReads(c.ReadSet())
 		c.runRead(ctx)
+		ctx.CollectReads(nil)
 		c.ReadAt = Position{Known: true, Partition: partition, Revision: st.Revision()}
 		if c.Locked = ctx.metLock; c.Locked {
 			c.Out.Reset()

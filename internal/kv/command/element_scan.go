@@ -50,6 +50,14 @@ func (s *ElementScan) Options(options [][]byte, r *Reply) bool {
 	return true
 }
 
+// TakeAllIfCompact makes a new scan return the whole collection, whatever COUNT says, if Redis would keep the collection in a
+// compact encoding. Applications count on that for small collections.
+func (s *ElementScan) TakeAllIfCompact(c *Context, encoding string) {
+	if s.Cursor == 0 && encoding != "hashtable" && encoding != "skiplist" && !c.InLegacyScript {
+		s.Count = math.MaxInt32
+	}
+}
+
 // CutOption returns the options that all scans have, and whether one without an argument was among them.
 func CutOption(options [][]byte, name string) (rest [][]byte, found bool) {
 	for i := 0; i < len(options); i += 2 {

@@ -10,5 +10,5 @@ type Message struct {
 // Publish sends copies of a message when the command has been executed.
 func (c *Context) Publish(m Message) {
 	m.Channel, m.Text = append([]byte(nil), m.Channel...), append([]byte(nil), m.Text...)
-	c.Messages = append(c.Messages, m)
+	c.Messages, c.Published = append(c.Messages, m), true
 }

@@ -14,15 +14,29 @@ type Revisions struct{ Before, Seen, After uint64 }
 
 // Record is a Witness that keeps what it hears about a call for one partition. The call must be complete
 // before somebody looks.
-type Record struct{ Revisions }
+type Record struct {
+	Revisions
+	Reads *ReadSet // nil: not wanted
+}
+
+// ReadSet implements ReadSetWitness.
+func (r *Record) ReadSet() *ReadSet { return r.Reads }
 
 // Executed implements Witness.
 func (r *Record) Executed(_ uint32, at Revisions) { r.Revisions = at }
 
 // noteRead hears of each command that is executed, also inside of others.
-func (c *Context) noteRead(spec *Spec) {
-	if !c.hasRead && spec.Flags&ReadOnly != 0 {
+func (c *Context) noteRead(spec *Spec, args [][]byte) {
+	if spec.Flags&ReadOnly == 0 {
+		return
+	}
+	if !c.hasRead {
 		c.hasRead, c.readAt = true, c.Store.Revision()
+	}
+	if c.reads != nil && c.InScript {
+		for _, k := range spec.KeyArgs(args) {
+			c.reads.add(args[k.Index])
+		}
 	}
 }
 

@@ -19,6 +19,9 @@ const revisionsFormat = 4
 // orderedFormat is the first batch format whose nodes know ForwardRequest.Ordered.
 const orderedFormat = 5
 
+// readSetFormat is the batch format since which builds accept, with the revisions, the keys that scripts have read.
+const readSetFormat = 5
+
 // remoteOrigin marks a request that another node forwarded.
 type remoteOrigin struct {
 	from  cluster.NodeID
@@ -112,6 +115,9 @@ func (n *Node) Forward(from cluster.NodeID, req *transport.ForwardRequest) {
 	}
 	if req.Revisions {
 		c.Call.Witness = &a.record
+		if v.m.Format() >= readSetFormat && spec.RunsUndeclaredScript(req.Args) {
+			a.record.Reads = new(command.ReadSet)
+		}
 	}
 	if c.IsWrite() && (v.routing.leader(c.Partition) != n.id || !n.isAddressed(from, req, a)) {
 		// A replica that led a moment ago would keep it. It has to wait where somebody
@@ -130,6 +136,7 @@ func (n *Node) answerRemote(o remoteOrigin, c *replica.Request, outcome replica.
 		reply.Status, reply.Reply = transport.ForwardOK, c.Call.Out.Buf
 		if seen, ok := c.Call.Witness.(*command.Record); ok {
 			reply.Before, reply.Seen, reply.After = seen.Before, seen.Seen, seen.After
+			reply.ReadSet = seen.Reads.Encode()
 		}
 		deferForwarded(n.budget, c.Call, reply)
 	case replica.Unknown:
@@ -162,6 +169,9 @@ func (n *Node) ForwardReply(from cluster.NodeID, reply *transport.ForwardReply) 
 		f.request.Call.Receive(f.request.Partition, reply.Reply)
 		if !f.request.IsWrite() {
 			f.request.Call.ReadAt = command.Position{Known: true, Partition: f.request.Partition, Revision: reply.After}
+		}
+		if reads := f.request.Call.ReadSet(); reads != nil {
+			reads.Decode(reply.ReadSet)
 		}
 		if w := f.request.Call.Witness; w != nil && reply.After > 0 {
 			w.Executed(f.request.Partition, command.Revisions{Before: reply.Before, Seen: reply.Seen, After: reply.After})

@@ -82,7 +82,8 @@ type bundle struct {
 // letter is a message on its way to one other node.
 type letter struct {
 	command.Message
-	count *count // nil: nobody waits for it
+	count   *count   // nil: nobody waits for it
+	awaited []*count // see afterDelivery
 }
 
 func (l *letter) size() int { return len(l.Channel) + len(l.Text) }
@@ -93,6 +94,10 @@ func (l *letter) counted(clients int) {
 		l.count.add(clients)
 		l.count = nil
 	}
+	for _, c := range l.awaited {
+		c.add(0)
+	}
+	l.awaited = nil
 }
 
 // count adds up how many clients got a message, until all nodes have said so.

@@ -26,9 +26,10 @@ type arrived struct {
 
 // arrival is what came at once.
 type arrival struct {
-	from     cluster.NodeID // "": commands of this node
-	id       uint64         // of the request
-	messages []command.Message
+	from      cluster.NodeID // "": commands of this node
+	id        uint64         // of the request
+	messages  []command.Message
+	delivered *count // see afterDelivery; may be nil
 }
 
 func (a *arrival) bytes() (n int) {
@@ -41,7 +42,7 @@ func (a *arrival) bytes() (n int) {
 // post returns false if there is too much already.
 func (a *arrived) post(x arrival) bool {
 	a.mu.Lock()
-	if x.from == "" {
+	if x.from == "" && x.delivered == nil {
 		if a.bytes > waitingBytes {
 			a.mu.Unlock()
 			return false
@@ -86,6 +87,9 @@ func (n *Node) deliver(s Subscribers, x arrival) {
 	var counts []byte
 	for _, m := range x.messages {
 		counts = binary.AppendUvarint(counts, uint64(s.Deliver(m)))
+	}
+	if x.delivered != nil {
+		x.delivered.add(0)
 	}
 	if x.from != "" {
 		n.transport.SendForwardReply(x.from, &transport.ForwardReply{ID: x.id, Status: transport.ForwardOK, Reply: counts})

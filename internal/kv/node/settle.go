@@ -25,6 +25,10 @@ func (n *Node) answered(c *replica.Request, o replica.Outcome) {
 	if !c.IsWrite() && o == replica.Done && n.hold(c) {
 		return
 	}
+	if c.Published && o == replica.Done {
+		n.afterDelivery(c.Deadline, func() { n.settle(c, o) })
+		return
+	}
 	n.settle(c, o)
 }
 

@@ -98,6 +98,10 @@ func (t *together) begin() {
 		return
 	}
 	plan.Library, plan.Listed, plan.Inquiries = n.lendScripts, t.listed, &t.inquiries
+	if reads := t.call.ReadSet(); reads != nil && reads.Expect != nil && plan.Gathers() {
+		reads.Reset()
+		reads.Expect(t.reached) // a script that needs any other key makes the transaction begin again
+	}
 	t.plan, t.id = plan, binary.LittleEndian.AppendUint64(nil, number)
 	t.allowShrinking()
 	if !t.call.Spec.IsWrite() && !plan.NeedsLocks && t.views < maxViews {
@@ -393,10 +397,18 @@ func (t *together) release(places []*command.Place) {
 
 // succeed answers what the commands have, and sends the messages of those that ran here.
 func (t *together) succeed() {
-	if len(t.plan.Messages) > 0 {
-		t.node.PublishAll(t.plan.Messages)
+	reply := t.plan.Reply()
+	if len(t.plan.Messages) == 0 {
+		t.answer(reply)
+		return
 	}
-	t.answer(t.plan.Reply())
+	if t.node.PublishAll(t.plan.Messages); !t.answered {
+		t.answered = true
+		t.node.afterDelivery(t.deadline(), func() {
+			t.call.Complete(reply)
+			t.done()
+		})
+	}
 }
 
 // answer completes the client's call, once.

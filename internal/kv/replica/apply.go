@@ -106,11 +106,16 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 		reply.Unread()
 		if n < len(calls) && calls[n] != nil {
 			reply = &calls[n].Call.Out
+			ctx.CollectReads(calls[n].Call.ReadSet())
 		}
 		reply.Reset()
 		before, served := st.Revision(), len(ctx.Served)
-		if err = catalog.Commands.Apply(ctx, args, reply); err != nil {
+		err = catalog.Commands.Apply(ctx, args, reply)
+		if ctx.CollectReads(nil); err != nil {
 			break
+		}
+		if ctx.Published && n < len(calls) && calls[n] != nil {
+			calls[n].Published = true
 		}
 		if n < len(calls) && calls[n] != nil && calls[n].Call.Witness != nil {
 			calls[n].Call.Witness.Executed(r.partition, ctx.Witnessed(before))

@@ -52,6 +52,8 @@ type Request struct {
 	Wait *Wait
 	// Sent is set for a write that came from another node, or has been sent to one.
 	Sent *Sent
+	// Published: a script of the call has published messages, which the host was given before the call was finished.
+	Published bool
 	// Delay is the Gate's own: how long the write has waited for room.
 	Delay capacity.Delay
 }

@@ -93,6 +93,7 @@ func (c *conn) fillGroup() bool {
 		case spec.Scope != command.Connection && c.conflicts(logged, loggedArgs),
 			(spec == execSpec || spec == watchSpec || spec == migrateSpec) && len(g.remote) > 0,
 			spec.Pauses(args) && g.size > 0,
+			c.couldReorderMessages(spec, args),
 			spec.Flags&command.PubSub != 0 && c.comesAfter(spec):
 			g.next, g.nextArgs = spec, args
 			return true

@@ -120,6 +120,7 @@ func publish(sharded bool) handler {
 			c.group.alone = true
 			return
 		}
+		c.group.published = true
 		clients := c.server.subscriptions.Deliver(m)
 		others := c.server.options.Messages
 		switch {
@@ -217,6 +218,12 @@ func (s *subscriptions) About(question [][]byte) []byte {
 		r.Array(len(question) - 1)
 		for _, name := range question[1:] {
 			r.Int(int64(s.clientsOf(how, name)))
+		}
+		return r.Buf
+	case "receivers":
+		r.Array(len(question) - 1)
+		for _, name := range question[1:] {
+			r.Int(int64(s.receivers(how, name)))
 		}
 		return r.Buf
 	case "numpat":

@@ -30,3 +30,30 @@ func TestKeyspaceNotificationsNameOnlyReadableKeys(t *testing.T) {
 	asker.do("AUTH cart pw", "+OK\r\n")
 	asker.do("PUBSUB CHANNELS", "*0\r\n")
 }
+
+func TestBroadcastTrackingNamesOnlyReadableKeys(t *testing.T) {
+	keeper := keep(t, "cart on >pw ~cart:* +@all")
+	s, address := start(t, newFake(), Options{Access: keeper})
+	c := dial(t, address)
+	c.do("AUTH cart pw", "+OK\r\n")
+	c.send("HELLO 3\r\n")
+	readValue(t, c.in)
+	connection := s.connections()[0]
+	tracking := &tracked{conn: connection, broadcast: true}
+	connection.seenTracked.Store(tracking)
+	tracking.tell([]string{"session:secret"})
+	tracking.tell([]string{"session:secret", "cart:1"})
+	c.expect(">2\r\n$10\r\ninvalidate\r\n*1\r\n$6\r\ncart:1\r\n")
+	keeper.set(t, "cart resetkeys")
+	c.expect(">2\r\n$10\r\ninvalidate\r\n_\r\n")
+}
+
+func TestIFEQNeedsReadPermission(t *testing.T) {
+	_, address := start(t, newFake(), Options{Access: keep(t, "default reset on nopass %W~k +@all")})
+	c := dial(t, address)
+	c.do("SET k v", "+OK\r\n")
+	for _, guess := range []string{"SET k w ifeq v", "DELIFEQ k v"} {
+		c.send(guess + "\r\n")
+		require.Contains(t, readValue(t, c.in), "-NOPERM", guess)
+	}
+}

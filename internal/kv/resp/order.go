@@ -23,7 +23,9 @@ type ordering struct {
 	writes      bool // the group's calls go through the log
 	barrier     bool // it has a command that may concern any key, and therefore no other
 	loggedReads int  // since its latest write
-	values      int  // calls that go through the log and may return stored values; see hasEnoughValues
+	// published: it has a PUBLISH. publishesToSelf: its client is subscribed, and runs a script that may publish.
+	published, publishesToSelf bool
+	values                     int // calls that go through the log and may return stored values; see hasEnoughValues
 	// newest has the highest revision that a collected read has seen in each partition.
 	newest []command.Position
 	// repeated is the call from which reads were last executed again. It began after all earlier ones had ended.
@@ -57,6 +59,7 @@ func (c *conn) order(call *command.Call) {
 	if g.writes && c.server.returnsValues[call.Spec.ID] {
 		g.values++
 	}
+	g.publishesToSelf = g.publishesToSelf || c.isSubscribed() && c.mayPublish(call.Spec, call.Args)
 	if len(g.remote) > 1 {
 		call.Ordered = true
 		if !g.writes {

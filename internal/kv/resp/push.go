@@ -183,7 +183,7 @@ func (c *conn) takePushed() need {
 // himself, or runs a script that does, gets the message after the reply.
 func (c *conn) repliesFirst() bool {
 	g := &c.group
-	return g.begun && g.collected < g.size && !c.waits() && time.Since(c.groupBegan) < flushGrace
+	return g.begun && g.collected < g.size && !c.waits() && (time.Since(c.groupBegan) < flushGrace || c.awaitsOwnMessages())
 }
 
 // takeMessage puts the next message into the output. A long one the client takes from where it is.

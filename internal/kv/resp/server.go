@@ -103,6 +103,7 @@ func New(o Options) *Server {
 	s.idleTimeout.Store(int64(s.options.IdleTimeout))
 	s.outputLimits.Store(&outputLimits{replies: outputLimit{most: int64(s.options.MaxOutputBytes)}, pushes: defaultPushLimit})
 	if s.options.Messages != nil {
+		s.nextID.Store(firstClientID())
 		s.options.Messages.Attend(&s.subscriptions)
 	}
 	return s

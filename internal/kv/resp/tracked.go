@@ -42,14 +42,18 @@ func (s *Server) tracks() (c tracking.Counts) {
 // track has a call for the backend remembered, if the client may keep what it reads.
 func (t *tracked) track(call *command.Call) {
 	var keys [][]byte
+	undeclared := false
 	if !t.optIn && !t.optOut || t.optIn && t.given || t.optOut && !t.given {
-		keys = keysRead(nil, call.Spec, call.Args)
+		keys, undeclared = keysRead(nil, call.Spec, call.Args), call.Spec.RunsUndeclaredScript(call.Args)
 	}
 	changed := t.keysChanged(call.Spec, call.Args)
 	clears := !t.isQuiet && deletesAll(call.Spec, call.Args)
-	if len(keys)+len(changed) > 0 || clears || t.isQuiet && call.Spec.IsWrite() {
+	if len(keys)+len(changed) > 0 || undeclared || clears || t.isQuiet && call.Spec.IsWrite() {
 		w := t.client.Begin(keys, call.Spec.IsWrite())
 		w.Change(changed)
+		if undeclared {
+			w.MayReadUndeclared()
+		}
 		if clears {
 			w.Clear()
 		}

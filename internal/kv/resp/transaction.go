@@ -30,12 +30,16 @@ type transaction struct {
 	why     string
 	// user is whose rights the commands were checked by.
 	user *access.User
+	// unsent are the indexes in queue of the PUBLISH commands since the last script that may publish. hidden are the indexes in keyed
+	// of the scripts that stand in for such commands; see publishBefore.
+	unsent, hidden []int
 }
 
 // queued is a command of a transaction.
 type queued struct {
 	spec *command.Spec
 	args [][]byte // nil if it is in the keyed part
+	sent bool     // a PUBLISH whose message a script sends
 }
 
 var (
@@ -113,10 +117,14 @@ func (c *conn) queue(spec *command.Spec, args [][]byte, r *command.Reply) {
 				t.proto = o.version
 			}
 		}
+		if spec.Name == "publish" || spec.Name == "spublish" {
+			t.unsent = append(t.unsent, len(t.queue))
+		}
 		if spec == selectSpec {
 			t.selectLater(c, args)
 		}
 	} else {
+		c.publishBefore(spec, args)
 		t.keyed.Add(spec, args, t.proto)
 	}
 	t.queue = append(t.queue, entry)
@@ -256,7 +264,7 @@ func (c *conn) beginExec() {
 	t := c.endTransaction()
 	c.submitStep(spec, args, step{spec: execSpec, done: func(r *command.Reply) {
 		if elements, ok := command.Elements(r.Buf); ok && len(elements) == t.keyed.Len() {
-			c.executed(t, elements, proto, r)
+			c.executed(t, t.withoutHidden(elements), proto, r)
 			return
 		}
 		for _, kind := range []string{"-OOM ", "-DISKFULL ", "-ERR "} {
@@ -292,7 +300,11 @@ func (c *conn) finishTransaction(t *transaction, keyed [][]byte, r *command.Repl
 			continue
 		}
 		from := len(r.Buf)
-		c.server.handlers[q.spec.ID](c, q.args, r)
+		if q.sent {
+			c.countReceivers(q, r)
+		} else {
+			c.server.handlers[q.spec.ID](c, q.args, r)
+		}
 		run.add(q.spec, r.Buf[from:])
 	}
 	run.end()

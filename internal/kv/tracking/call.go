@@ -10,11 +10,12 @@ import (
 
 // Call is a command of a client on its way: command.Call.Witness.
 type Call struct {
-	client  *Client
-	reads   []read
-	changes []read // keys that it may change
-	clears  bool   // it deletes all keys
-	writes  bool
+	client     *Client
+	reads      []read
+	changes    []read // keys that it may change
+	clears     bool   // it deletes all keys
+	writes     bool
+	undeclared *undeclared // nil: it reads only keys that it names
 
 	mu   sync.Mutex
 	seen []seen // by partition; guarded by mu
@@ -38,32 +39,43 @@ func (c *Client) Begin(reads [][]byte, writes bool) *Call {
 	if len(c.prefixes) > 0 {
 		reads = slices.DeleteFunc(reads, func(key []byte) bool { return !c.wants(key) })
 	}
-	call := &Call{client: c, reads: make([]read, len(reads)), writes: writes && c.NoLoop}
+	call := &Call{client: c, reads: make([]read, 0, len(reads)), writes: writes && c.NoLoop}
 	t := c.tracker
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if call.writes {
 		c.own.writing++
 	}
-	for i, key := range reads {
-		name, number := string(key), t.partitionOf(key)
-		call.reads[i] = read{name, number}
-		p := t.follow(number)
-		readers := p.keys[name]
-		n := slices.IndexFunc(readers, func(r reader) bool { return r.client == c })
-		if n < 0 {
-			n, readers = len(readers), append(readers, reader{client: c})
-		}
-		r := &readers[n]
-		if r.reading == 0 {
-			r.changed, r.blind = 0, false
-		}
-		r.reading++
-		r.blind = r.blind || !p.begun
-		t.keep(p, name, readers)
+	for _, key := range reads {
+		call.remember(key)
 	}
 	t.makeRoom()
 	return call
+}
+
+// remember notes that the call is about to read a key. The tracker's lock is held.
+func (call *Call) remember(key []byte) {
+	t := call.client.tracker
+	name, number := string(key), t.partitionOf(key)
+	call.reads = append(call.reads, read{name, number})
+	p := t.follow(number)
+	readers, n := p.reader(name, call.client)
+	r := &readers[n]
+	r.reading++
+	r.blind = r.blind || !p.begun
+	t.keep(p, name, readers)
+}
+
+// reader returns the readers of a key, and the index of a client among them, prepared for a new read. The caller stores them with keep.
+func (p *partition) reader(key string, c *Client) (readers []reader, n int) {
+	readers = p.keys[key]
+	if n = slices.IndexFunc(readers, func(r reader) bool { return r.client == c }); n < 0 {
+		n, readers = len(readers), append(readers, reader{client: c})
+	}
+	if r := &readers[n]; r.reading == 0 {
+		r.changed, r.blind = 0, false
+	}
+	return readers, n
 }
 
 // Change names keys that the command may change. If it does, the client hears of that right behind the reply, so what it keeps
@@ -121,6 +133,9 @@ func (call *Call) End(failed bool) {
 	}
 	if call.clears && !failed {
 		c.forgetNow(t.now())
+	}
+	if call.undeclared != nil {
+		call.endUndeclared(failed)
 	}
 	for _, changed := range call.changes {
 		if p, at := t.partitions[changed.partition], call.at(changed.partition); p != nil && !failed && at.After > at.Before {

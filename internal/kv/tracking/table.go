@@ -24,6 +24,7 @@ type partition struct {
 	// what may be too old.
 	proven, lost time.Duration
 	needed       time.Duration // when somebody last had something of it
+	recent       recentChanges
 }
 
 // reader is a client that has read a key, or is about to.
@@ -158,6 +159,7 @@ func (t *Tracker) take(p *partition, answer *operations.Changes, sent time.Durat
 		t.doubt(p)
 	}
 	for i := range answer.Changes {
+		p.recent.add(&answer.Changes[i], t.scripts > 0)
 		if c := &answer.Changes[i]; c.Kind == store.ChangeClear {
 			t.lose(p, c.Revision)
 		} else {

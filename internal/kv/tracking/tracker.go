@@ -33,6 +33,7 @@ type Tracker struct {
 	partitions map[uint32]*partition
 	keys       int // remembered in all partitions
 	most       int // 0: any number
+	scripts    int // running calls that may read undeclared keys
 	left       bool
 	sweptAt    time.Duration
 	looks      bool // the goroutine runs that looks after the proofs

@@ -31,7 +31,8 @@ import (
 //	  u64    u8       uvarint length, bytes   uvarint length, bytes
 //
 //	status  1 executed, 2 not the leader, 3 not executed, 4 unknown, 5 deferred; plus 128 if two uvarints
-//	        follow it: the revisions before the command and after it
+//	        follow it: the revisions before the command and after it; plus 64 if the read set follows the reply,
+//	        with its length before it
 //	hint    the ID of the node that leads, or nothing
 const (
 	flagWrite   = 1 << 0
@@ -43,7 +44,8 @@ const (
 	flagLimit   = 1 << 6
 	flagOrdered = 1 << 7
 
-	statusTells = 1 << 7
+	statusTells   = 1 << 7
+	statusReadSet = 1 << 6
 
 	protoBits = 4 // a partition of all slots is split 14 times at most
 
@@ -163,21 +165,28 @@ func decodeRequests(payload []byte, count int) ([]ForwardRequest, error) {
 }
 
 // replySize returns a bound of the bytes that a reply takes as a record.
-func replySize(r *ForwardReply) int { return 62 + len(r.Hint) + len(r.Reply) }
+func replySize(r *ForwardReply) int { return 72 + len(r.Hint) + len(r.Reply) + len(r.ReadSet) }
 
 func appendReply(dst []byte, r *ForwardReply) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, r.ID)
+	status := uint8(r.Status)
+	if len(r.ReadSet) > 0 {
+		status |= statusReadSet
+	}
 	if r.After == 0 {
-		dst = append(dst, uint8(r.Status))
+		dst = append(dst, status)
 	} else {
-		dst = append(dst, uint8(r.Status)|statusTells)
+		dst = append(dst, status|statusTells)
 		dst = binary.AppendUvarint(dst, r.Before)
 		dst = binary.AppendUvarint(dst, r.Seen)
 		dst = binary.AppendUvarint(dst, r.After)
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(r.Hint)))
 	dst = append(dst, r.Hint...)
-	return appendBytes(dst, r.Reply)
+	if dst = appendBytes(dst, r.Reply); len(r.ReadSet) > 0 {
+		dst = appendBytes(dst, r.ReadSet)
+	}
+	return dst
 }
 
 // decodeReplies returns the replies of a frame, which share the payload's memory.
@@ -191,7 +200,7 @@ func decodeReplies(payload []byte, count int) ([]ForwardReply, error) {
 		r := &replies[i]
 		r.ID = c.u64()
 		status := c.u8()
-		if r.Status = ForwardStatus(status &^ statusTells); status&statusTells != 0 {
+		if r.Status = ForwardStatus(status &^ (statusTells | statusReadSet)); status&statusTells != 0 {
 			r.Before, r.Seen, r.After = c.uvarint(), c.uvarint(), c.uvarint()
 		}
 		hint := c.bytes()
@@ -199,7 +208,10 @@ func decodeReplies(payload []byte, count int) ([]ForwardReply, error) {
 			return nil, malformed("reply %d of %d", i, count)
 		}
 		r.Hint = cluster.NodeID(hint)
-		r.Reply = c.bytes()
+		if r.Reply = c.bytes(); status&statusReadSet != 0 {
+			r.ReadSet = c.bytes()
+			c.bad = c.bad || len(r.ReadSet) == 0
+		}
 		if c.bad {
 			return nil, malformed("reply %d of %d", i, count)
 		}

@@ -117,6 +117,8 @@ type ForwardReply struct {
 	// Before, Seen and After are the revisions of the partition's state before the command, when it first
 	// read something, and after it, if the request asked for them; else 0.
 	Before, Seen, After uint64
+	// ReadSet is the encoded set of keys that the command's scripts read, or empty. Only to builds that know format 5 of batches.
+	ReadSet []byte
 	// Gone, if set, is to be called when the copy of Reply has left the sender's queue. A transport that queues the reply
 	// takes that over and sets it to nil.
 	Gone func()

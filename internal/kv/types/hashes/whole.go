@@ -60,6 +60,7 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 	if h.Exists() && !wanted.Options(options, r) {
 		return
 	}
+	wanted.TakeAllIfCompact(c, h.EncodingBySettings())
 	if c.TakesLong(min(wanted.Count, h.AtMost())) {
 		return
 	}

@@ -1,6 +1,7 @@
 package scripts
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -124,6 +125,11 @@ func (x *run) knows(spec *command.Spec) bool {
 func (x *run) denied(spec *command.Spec, args [][]byte) string {
 	if x.inquires(spec) {
 		args = args[:1] // PUBSUB needs no right to channels
+	}
+	if x.dialect == lua.Legacy && spec.Name == "set" {
+		// Before format 5, IFEQ needed no read permission, and such log entries must replay as they ran.
+		options := slices.DeleteFunc(slices.Clone(args[3:]), func(option []byte) bool { return command.Is(option, "IFEQ") })
+		args = slices.Concat(args[:3], options)
 	}
 	problem := x.rights.problem(spec, args)
 	if problem == "" && x.moves(spec) && !x.rights.mayChange(spec, args[1]) {

@@ -57,7 +57,9 @@ func execute(c *command.Context, args [][]byte, r *command.Reply) {
 	if p.function == "" {
 		env.Name = string(nameOf(args))
 	}
+	c.InLegacyScript = x.dialect == lua.Legacy
 	x.run(p, &env, r)
+	c.InLegacyScript = false
 }
 
 // direct runs a script that no server has prepared: with all rights, and in the dialect that such log entries always had.

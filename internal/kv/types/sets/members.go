@@ -112,6 +112,7 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok || set.Exists() && !wanted.Options(args[3:], r) {
 		return
 	}
+	wanted.TakeAllIfCompact(c, set.EncodingBySettings())
 	if c.TakesLong(min(wanted.Count, set.AtMost())) {
 		return
 	}

@@ -88,6 +88,7 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 		appendScore = command.AppendDouble
 	}
 	var room [32]byte
+	wanted.TakeAllIfCompact(c, set.EncodingBySettings())
 	if c.TakesLong(min(wanted.Count, set.AtMost())) {
 		return
 	}

@@ -227,13 +227,13 @@ var stringCommands = []*command.Spec{
 	},
 }
 
-// setKeySpecs: what SET does with its key depends on the option GET.
+// setKeySpecs: what SET does with its key depends on the options GET and IFEQ, which both reveal the value.
 var setKeySpecs = []command.KeySpec{{
 	Flags: command.KeyRW | command.KeyAccess | command.KeyUpdate | command.KeyVariableFlags, Begin: 1, Step: 1,
 	Notes: "RW and ACCESS due to the optional `GET` argument",
 	Vary: func(args [][]byte) command.KeyFlags {
 		for _, arg := range args[3:] {
-			if command.Is(arg, "GET") {
+			if command.Is(arg, "GET") || command.Is(arg, "IFEQ") {
 				return command.KeyRW | command.KeyAccess | command.KeyUpdate
 			}
 		}

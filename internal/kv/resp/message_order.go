@@ -1,0 +1,78 @@
+package resp
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/tracking"
+	"github.com/ringkv/ringkv/internal/kv/types/scripts"
+)
+
+// The messages of one connection arrive in order. PUBLISH, and a script that publishes, are answered when their messages are
+// delivered. Within a pipeline, they therefore share a group only if the same node sends their messages: a run of PUBLISH
+// commands, or of scripts in one partition.
+
+var configSetSpec = catalog.Commands.Lookup([]byte("config")).Subcommand([]byte("set"))
+
+// couldReorderMessages reports whether a command must wait for the group so far, because of messages.
+func (c *conn) couldReorderMessages(spec *command.Spec, args [][]byte) bool {
+	g := &c.group
+	switch {
+	case !g.published && len(g.remote) == 0:
+		return false
+	case spec == execSpec, spec == configSetSpec: // the latter may turn the events of earlier writes on or off
+		return true
+	case !c.mayPublish(spec, args):
+		return false
+	case g.published:
+		return true
+	}
+	for _, earlier := range slices.Backward(g.remote) {
+		if c.mayPublish(earlier.Spec, earlier.Args) {
+			return !c.server.inOnePartition(earlier, spec, args)
+		}
+	}
+	return false
+}
+
+// mayPublish reports whether a command is a script that may publish. Cluster clients spread a pipeline over nodes anyway, so
+// their functions are not held back on suspicion.
+func (c *conn) mayPublish(spec *command.Spec, args [][]byte) bool {
+	return scripts.MayPublish(spec, args, !c.port.cluster)
+}
+
+// inOnePartition reports whether all keys of two commands are in the same partition.
+func (s *Server) inOnePartition(first *command.Call, spec *command.Spec, args [][]byte) bool {
+	var division *ring.Division
+	if source, ok := s.options.Backend.(tracking.Source); ok {
+		division = source.Division()
+	}
+	if division == nil || division.Partitions() == 1 {
+		return true
+	}
+	keys, slots := 0, ring.Range{} // of the first key's partition
+	differs := func(key []byte) bool {
+		slot := ring.Slot(key)
+		if keys++; keys == 1 {
+			slots = division.Ranges[slices.IndexFunc(division.Ranges, func(r ring.Range) bool { return r.Has(slot) })]
+		}
+		return !slots.Has(slot)
+	}
+	if first.Spec.AnyKey(first.Args, differs) || keys == 0 {
+		return false
+	}
+	ofFirst := keys
+	return !spec.AnyKey(args, differs) && keys > ofFirst
+}
+
+// ownMessageGrace is how long a subscriber's messages wait for the reply to its own script.
+const ownMessageGrace = time.Second
+
+// awaitsOwnMessages reports whether a subscriber is running a script that may publish. As in Redis, it gets the reply first.
+// Invalidations are never held back for that.
+func (c *conn) awaitsOwnMessages() bool {
+	return c.group.publishesToSelf && c.tracked == nil && time.Since(c.groupBegan) < ownMessageGrace
+}

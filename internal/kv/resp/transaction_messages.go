@@ -1,0 +1,72 @@
+package resp
+
+import (
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/types/scripts"
+)
+
+// EXEC runs the commands about keys first, and PUBLISH afterwards. The messages of a script would overtake those of a PUBLISH
+// queued before it, so such a PUBLISH becomes a script with the same keys. At its own place in the queue it only counts subscribers.
+
+// publishBefore moves the messages of the queued PUBLISH commands ahead of a script that is about to be queued.
+func (c *conn) publishBefore(spec *command.Spec, args [][]byte) {
+	t := c.multi
+	if len(t.unsent) == 0 || !scripts.MayPublish(spec, args, true) {
+		return
+	}
+	for _, i := range t.unsent {
+		q := &t.queue[i]
+		run, runArgs, ok := scripts.PublishBeside(spec, args, q.args)
+		if !ok {
+			return
+		}
+		q.sent, t.hidden = true, append(t.hidden, t.keyed.Len())
+		t.keyed.Add(run, runArgs, t.proto)
+	}
+	t.unsent = nil
+}
+
+// withoutHidden removes the replies of those scripts from the replies of the keyed commands.
+func (t *transaction) withoutHidden(replies [][]byte) [][]byte {
+	for _, i := range slices.Backward(t.hidden) {
+		replies = slices.Delete(replies, i, i+1)
+	}
+	return replies
+}
+
+// countReceivers answers a PUBLISH that a script has sent, with the number of subscribers that its channel has.
+func (c *conn) countReceivers(q queued, r *command.Reply) {
+	s, question := c.server, [][]byte{[]byte("receivers"), q.args[1]}
+	if q.spec.Channels.Sharded {
+		question[0] = []byte("shardreceivers")
+	}
+	total := make(chan int, 1)
+	c.uncounted = append(c.uncounted, uncounted{len(r.Buf), total})
+	go func() {
+		answers, sum := [][]byte{s.subscriptions.About(question)}, 0
+		if s.options.Messages != nil {
+			answers = append(answers, s.options.Messages.AskSubscribers(question)...)
+		}
+		for _, answer := range answers {
+			if counts, _ := command.Integers(answer); len(counts) == 1 {
+				sum += int(counts[0])
+			}
+		}
+		total <- sum
+	}()
+}
+
+// receivers returns how many subscriptions of this node match a channel.
+func (s *subscriptions) receivers(how listening, channel []byte) int {
+	n := s.clientsOf(how, channel)
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for _, t := range s.topics[toPattern] {
+		if how == toChannel && command.GlobMatchWithin(t.name, channel, maxPatternSteps) {
+			n += len(t.clients)
+		}
+	}
+	return n
+}
