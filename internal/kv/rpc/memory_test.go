@@ -78,7 +78,8 @@ func TestBodiesAndRepliesStayWithinTheBudget(t *testing.T) {
 		requireFailure(t, err, connect.CodeResourceExhausted, kvv1.Reason_REASON_OUT_OF_MEMORY)
 		released()
 	}
-	request, response := httptest.NewRequest(http.MethodPut, "/v1/keys/k", io.MultiReader(bytes.NewReader(tooLarge.Value))), httptest.NewRecorder()
+	request := httptest.NewRequest(http.MethodPut, "/v1/keys/k", io.MultiReader(bytes.NewReader(tooLarge.Value)))
+	response := httptest.NewRecorder()
 	server.Config.Handler.ServeHTTP(response, request) // its length is not announced
 	require.Contains(t, response.Body.String(), "the request needs")
 

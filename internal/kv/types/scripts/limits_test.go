@@ -46,8 +46,8 @@ func TestAScriptIsHeldToTheLimitsInItsEntry(t *testing.T) {
 	require.Regexp(t, `^-OOM .* The script adds`, apply(full), "a first delete does not lift the limit")
 
 	require.Contains(t, apply(limited(5, "EVAL", "return #string.rep('x', 9 * 2^20)", "0")), "more than 8 MiB of memory")
-	require.Contains(t, apply(limited(5, "EVAL", "local t = {} for i = 1, 500 do t[i] = 'a1' end return #redis.call('MGET', unpack(t))", "0")),
-		"more than the 8 MiB of memory that a script may use")
+	const mget = "local t = {} for i = 1, 500 do t[i] = 'a1' end return #redis.call('MGET', unpack(t))"
+	require.Contains(t, apply(limited(5, "EVAL", mget, "0")), "more than the 8 MiB of memory that a script may use")
 }
 
 func TestAReadOnlyScriptIsDeferredWhileItsMemoryIsTaken(t *testing.T) {
