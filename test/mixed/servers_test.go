@@ -42,10 +42,6 @@ func TestRedisFitsTheModel(t *testing.T) {
 	run(t, 0, []localcluster.Addresses{at}, mixed.Rules{Partition: func(string) uint32 { return 0 }, ExpiryIsFinal: true})
 }
 
-// expiryIsFinal is not kept yet, even with one clock: a read judges expiry by the time of the read, while a write that
-// was stamped before the deadline, and extends the TTL, may still be waiting for its quorum.
-const expiryIsFinal = false
-
 // TestClustersFitTheModel runs the workload at full speed and without faults, which the chaos test adds at a slower pace.
 func TestClustersFitTheModel(t *testing.T) {
 	if testing.Short() {
@@ -65,7 +61,7 @@ func TestClustersFitTheModel(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			nodes := startCluster(t, localcluster.Options{Nodes: c.nodes, Partitions: c.partitions, Binary: binary})
 			partition := func(key string) uint32 { return ring.Partition(ring.Slot([]byte(key)), c.partitions) }
-			run(t, *budget/time.Duration(len(shapes)), nodes, mixed.Rules{Partition: partition, ExpiryIsFinal: expiryIsFinal})
+			run(t, *budget/time.Duration(len(shapes)), nodes, mixed.Rules{Partition: partition, ExpiryIsFinal: true})
 		})
 	}
 }

@@ -38,6 +38,10 @@ type Call struct {
 	Brief, TakesLong bool
 	// Locked: a read was not executed, since a transaction over several partitions has one of its keys.
 	Locked bool
+	// InFlightSince is no later than the time of any write that the leader has proposed but not applied; 0 if there is none.
+	// A read of a key that has expired since then is Locked, too. FirstTried is when that first happened to the call. Both are
+	// in milliseconds since the Unix epoch.
+	InFlightSince, FirstTried int64
 	// Splits is how often the partition had been split as far as who routed the call knew, and Astray that a read
 	// was not executed, since that is not so any more; see split.go.
 	Splits int
@@ -149,7 +153,7 @@ func (c *Call) Reset(spec *Spec, args [][]byte, proto uint8) {
 	c.Brief, c.TakesLong, c.Locked, c.Splits, c.Astray = false, false, false, 0, false
 	c.ReadAny, c.Cluster, c.Audience, c.Client, c.Deadline, c.OnComplete = false, false, Inside, nil, time.Time{}, nil
 	c.Witness, c.Trail = nil, nil
-	c.Ordered, c.ReadAt = false, Position{}
+	c.Ordered, c.ReadAt, c.FirstTried = false, Position{}, 0
 	c.Out = Reply{Buf: c.Out.Buf[:0], Proto: proto}
 	if c.wake == nil {
 		c.wake = make(chan struct{}, 1)
@@ -164,7 +168,7 @@ func (c *Call) Reset(spec *Spec, args [][]byte, proto uint8) {
 // Repeat prepares a complete call to be submitted again. Its reply is dropped.
 func (c *Call) Repeat() {
 	c.Brief, c.TakesLong, c.Locked, c.Splits, c.Astray = false, false, false, 0, false
-	c.Out, c.ReadAt = Reply{Proto: c.Out.Proto}, Position{}
+	c.Out, c.ReadAt, c.FirstTried = Reply{Proto: c.Out.Proto}, Position{}, 0
 	c.state.Store(pending)
 }
 

@@ -63,8 +63,9 @@ type Context struct {
 
 	brief, long bool // see TakesLong
 
-	// checkLocks: a read runs while the partition has transaction locks. metLock: it came to a locked key.
+	// checkLocks: a read runs while the partition has transaction locks. metLock: it came to a key that it has to wait for.
 	checkLocks, metLock bool
+	inFlightSince       int64 // see Call.InFlightSince
 
 	same bool // see WroteSame
 
@@ -202,6 +203,7 @@ func (c *Call) readLocked(ctx *Context) {
 	if c.Locked = st.Documents(store.Transactions) > 0 && c.meetsLock(st, partition); !c.Locked {
 		ctx.checkLocks, ctx.metLock = !c.ReadAny && st.Documents(store.Transactions) > 0, false
 		ctx.CollectReads(c.ReadSet())
+		ctx.inFlightSince = c.InFlightSince
 		c.runRead(ctx)
 		ctx.CollectReads(nil)
 		c.ReadAt = Position{Known: true, Partition: partition, Revision: st.Revision()}

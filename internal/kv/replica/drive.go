@@ -192,6 +192,7 @@ func (r *Replica) Flush() {
 		}
 		r.handle(r.rn.Ready())
 	}
+	r.advanceInFlight()
 	r.freeze()
 	r.cut = 0
 	r.dropIncoming()

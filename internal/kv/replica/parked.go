@@ -174,12 +174,17 @@ func (r *Replica) returnParked() {
 	if len(p.writes) > 0 {
 		r.queue.putBack(p.writes)
 	}
-	if len(p.reads) > 0 {
+	r.returnParkedReads()
+	p.writes, p.keys, p.sources, p.all = nil, nil, nil, false
+}
+
+func (r *Replica) returnParkedReads() {
+	if p := &r.parked; len(p.reads) > 0 {
 		r.queue.Lock()
 		r.queue.reads = append(p.reads, r.queue.reads...)
 		r.queue.Unlock()
+		p.reads = nil
 	}
-	p.writes, p.reads, p.keys, p.sources, p.all = nil, nil, nil, nil, false
 }
 
 // endInHold lets the transactions end that are under way when writes are held, and none begin: so the

@@ -161,6 +161,8 @@ func (r *Replica) propose(calls []*Request) error {
 	if err != nil {
 		return err
 	}
+	// Before the clock is read: a read that does not see this began earlier than the batch's time.
+	r.reads.inFlightSince.CompareAndSwap(0, max(r.newest.Load(), 1))
 	buf := payloads.Get().(*[]byte)
 	payload := command.AppendBatchHeader((*buf)[:0], r.id, r.proposals.sequence+1, r.stamp())
 	format := 1

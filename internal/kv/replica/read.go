@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"go.etcd.io/raft/v3"
 
@@ -29,6 +30,8 @@ type reads struct {
 	// sent is how many questions of this term the heartbeats have carried, as the library
 	// counts them.
 	sent uint64
+	// inFlightSince is read by any goroutine; see command.Call.InFlightSince.
+	inFlightSince atomic.Int64
 }
 
 // readBatch are reads that wait for the same.
@@ -94,7 +97,33 @@ func (r *Replica) ReadAny(c *Request) bool {
 
 // run executes a read on the store as it is, at a time in milliseconds since the Unix epoch.
 func (r *Replica) run(c *command.Call, now int64) {
+	if c.InFlightSince = 0; !c.ReadAny {
+		c.InFlightSince = r.reads.inFlightSince.Load()
+	}
+	if c.InFlightSince != 0 && c.FirstTried != 0 {
+		// The read keeps its time, so it waits only for the writes that were in flight then.
+		now = max(c.FirstTried, c.InFlightSince)
+	}
 	r.contexts.Read(c, r.store.Load(), now, r.partition, r.count.Load(), r.databases)
+	if c.Locked && c.FirstTried == 0 {
+		c.FirstTried = now
+	}
+}
+
+// advanceInFlight accounts for the writes that were applied in this round, and retries the reads that waited for them.
+func (r *Replica) advanceInFlight() {
+	before, since := r.reads.inFlightSince.Load(), int64(0)
+	if before != 0 && r.leading && r.proposals.applied < r.proposals.sequence {
+		since = max(before, r.context.Now)
+	}
+	if since == before {
+		return
+	}
+	r.reads.inFlightSince.Store(since)
+	if len(r.parked.reads) > 0 {
+		r.returnParkedReads()
+		r.host.Wake(r)
+	}
 }
 
 // now is the time in milliseconds since the Unix epoch. Any goroutine may call it.
