@@ -31,7 +31,7 @@ type keeper struct {
 
 	full    atomic.Bool
 	trim    atomic.Bool // see Log.Trim
-	ballast bool // the ballast is in place
+	ballast bool        // the ballast is in place
 	usage   atomic.Pointer[vfs.Usage]
 	stuck   bool // deleting failed; what else could be deleted stays
 	files   int  // prepared so far; the next one must not have the name of one that has no other yet
