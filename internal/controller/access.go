@@ -2,7 +2,6 @@ package controller
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -132,8 +131,7 @@ func (r *Reconciler) accessWish(ctx context.Context, s *scope) (change *cluster.
 		return change, false, nil
 	}
 	secret, made, err := r.secrets.ensure(ctx, s.kvc, s.accessSecret(), func() (*corev1.Secret, error) {
-		data, err := r.credentials(ctx, s.kvc, access.DefaultName, rand.Text())
-		return objects.Secret(s.kvc, corev1.SecretTypeOpaque, data), err
+		return r.newAccessSecret(ctx, s)
 	})
 	if errors.Is(err, errNoSecret) {
 		err = refusal{reasonCredentialsUnusable, fmt.Sprintf("there is no Secret %s: make it with a password", s.accessSecret())}

@@ -80,6 +80,15 @@ var _ = Describe("Backups of a KVCluster", func() {
 		b.later(ctx, time.Minute)
 		Eventually(kvbackups(ctx)).Should(And(HaveLen(1), HaveKey(HavePrefix("demo.night"))))
 
+		// deleteAll insists: otherwise the last backup is kept.
+		deleteAll := func() {
+			for name := range kvbackups(ctx)() {
+				force := client.RawPatch(types.MergePatchType, []byte(`{"metadata": {"annotations": {"ringkv.dev/delete-backup": "true"}}}`))
+				Expect(api.Patch(ctx, asked(name), force)).To(Succeed())
+				Expect(api.Delete(ctx, asked(name))).To(Succeed())
+			}
+		}
+
 		By("a place that cannot be reached")
 		b.kube.place(func(p *fakeBackups) {
 			p.problem = &cluster.BackupProblem{Reason: cluster.BackupBucketUnreachable, Message: "s3.example does not answer"}
@@ -87,7 +96,7 @@ var _ = Describe("Backups of a KVCluster", func() {
 		b.later(ctx, time.Minute)
 		Expect(b.says(ctx, v1alpha1.ConditionBackedUp, "False BucketUnreachable")).To(HavePrefix("s3.example does not answer"))
 		Expect(verdictOf(b.get(ctx), v1alpha1.ConditionDegraded)).To(Equal("False AsExpected"), "the cluster serves")
-		Expect(api.DeleteAllOf(ctx, &v1alpha1.KVBackup{}, client.InNamespace(b.ns))).To(Succeed())
+		deleteAll()
 		Eventually(func() any { b.later(ctx, time.Minute); return kvbackups(ctx)() }).Should(BeEmpty(), "it does not hang")
 		Expect(b.seen.all()).To(ContainElement("BackupKept"))
 		Consistently(func() any { b.later(ctx, time.Minute); return kvbackups(ctx)() }, "1s", "100ms").Should(BeEmpty(), "nobody knows that it is still there")
@@ -96,7 +105,7 @@ var _ = Describe("Backups of a KVCluster", func() {
 		b.kube.place(func(p *fakeBackups) { p.problem = nil })
 		b.later(ctx, time.Minute)
 		Eventually(kvbackups(ctx)).Should(HaveLen(1), "what could not be deleted shows again")
-		Expect(api.DeleteAllOf(ctx, &v1alpha1.KVBackup{}, client.InNamespace(b.ns))).To(Succeed())
+		deleteAll()
 		Eventually(kvbackups(ctx)).Should(BeEmpty())
 		b.kube.place(func(p *fakeBackups) { Expect(p.made).To(BeEmpty()) })
 	})

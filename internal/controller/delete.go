@@ -19,10 +19,10 @@ import (
 // delete cleans up behind a KVCluster that is being deleted:
 //
 //	storage.whenDeleted   volumes                   record
-//	Retain                stay                      stays, without its owner
+//	Retain                stay                      stays
 //	Delete                deleted when their pods   deleted
 //	                      are gone
-//	Delete, and the last  stay                      stays, without its owner
+//	Delete, and the last  stay                      stays
 //	backup failed
 //
 // Volumes and record stay or go together: a KVCluster of the same name takes
@@ -38,7 +38,11 @@ func (r *Reconciler) delete(ctx context.Context, s *scope) error {
 	if err := r.observe(ctx, s); err != nil {
 		return err
 	}
-	if done, err := r.backUpLast(ctx, s); err != nil || !done {
+	record, err := r.record(ctx, s)
+	if err != nil {
+		return err
+	}
+	if done, err := r.backUpLast(ctx, s, record); err != nil || !done {
 		s.requeueAfter = backupWatch
 		return err
 	}
@@ -58,8 +62,7 @@ func (r *Reconciler) delete(ctx context.Context, s *scope) error {
 		s.requeueAfter = time.Second
 		return nil // its end wakes us
 	}
-	record, err := r.record(ctx, s)
-	if err != nil {
+	if err := r.releaseDependents(ctx, s, record); err != nil {
 		return err
 	}
 	if s.kvc.Spec.Storage.WhenDeleted == v1alpha1.Delete && s.kvc.Annotations[annotationLastBackup] != noLastBackup || neverServed(record) {
@@ -103,15 +106,23 @@ func (r *Reconciler) deleteData(ctx context.Context, s *scope, record *corev1.Co
 	return nil
 }
 
-// keepRecord takes the owner off the record, so that it outlives the KVCluster.
+// keepRecord makes sure that the record and the password outlive the KVCluster. Usually prepareForDeletion has done that.
 func (r *Reconciler) keepRecord(ctx context.Context, s *scope, record *corev1.ConfigMap) error {
-	if record == nil || len(record.OwnerReferences) == 0 {
+	if record == nil {
 		return nil
 	}
-	before := record.DeepCopy()
-	record.OwnerReferences = nil
-	if err := r.Patch(ctx, record, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
-		return fmt.Errorf("keep ConfigMap %s: %w", record.Name, err)
+	if len(record.OwnerReferences) > 0 {
+		before := record.DeepCopy()
+		record.OwnerReferences = nil
+		if err := r.Patch(ctx, record, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
+			return fmt.Errorf("keep ConfigMap %s: %w", record.Name, err)
+		}
+	}
+	if err := r.preventPruning(ctx, record); err != nil {
+		return err
+	}
+	if err := r.retainPassword(ctx, s, record); err != nil && refused(err) == nil { // refused in a namespace that is being deleted
+		return err
 	}
 	r.event(s, corev1.EventTypeNormal, "DataRetained", "Delete", "%d volumes and the cluster's record stay: a KVCluster of this name takes them up again", len(s.claims))
 	return nil

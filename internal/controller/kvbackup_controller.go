@@ -58,13 +58,21 @@ func (r *backupReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctr
 	var result ctrl.Result
 	var failures []error
 	shown := map[string]bool{}
+	var mine []*v1alpha1.KVBackup
 	for i := range all.Items {
 		if b := &all.Items[i]; b.Spec.Cluster == req.Name {
-			shown[backupOf(b)] = true
-			again, err := r.bring(ctx, b, facts)
-			failures = append(failures, err)
-			result.RequeueAfter = sooner(result.RequeueAfter, again)
+			mine = append(mine, b)
 		}
+	}
+	facts.pruning = judgePruning(mine, facts, r.Clock())
+	for _, b := range mine {
+		shown[backupOf(b)] = true
+		again, err := r.bring(ctx, b, facts)
+		if err == nil && b.Labels[objects.LabelManagedBy] == objects.Manager {
+			err = r.preventPruning(ctx, b) // earlier releases created it without
+		}
+		failures = append(failures, err)
+		result.RequeueAfter = sooner(result.RequeueAfter, again)
 	}
 	if facts.kvc != nil {
 		result.RequeueAfter = sooner(result.RequeueAfter, idleLook)
@@ -107,7 +115,8 @@ type backupFacts struct {
 	kvc *v1alpha1.KVCluster // nil if there is nobody to make backups: why says so
 	why refusal
 	// status is what the nodes say of the place of spec.backup; nil if they do not: why.
-	status *cluster.BackupsStatus
+	status  *cluster.BackupsStatus
+	pruning pruning
 }
 
 // facts asks the nodes of a KVCluster, if there are any. The error is theirs, and in the facts.
@@ -334,13 +343,29 @@ func (r *Reconciler) outdateBackups(key types.NamespacedName) {
 const deletePatience = time.Minute
 
 // deleteBackup deletes the backup of a KVBackup that was deleted, unless that went with something
-// larger. If the place cannot be reached, the KVBackup goes all the same. The backup gets another
+// larger, or is spared (see pruning). If the place cannot be reached, the KVBackup goes all the same. The backup gets another
 // one when the place is back.
 func (r *backupReconciler) deleteBackup(ctx context.Context, b *v1alpha1.KVBackup, f backupFacts) (time.Duration, error) {
 	larger, err := r.goesWith(ctx, b.Namespace)
 	if err == nil && larger != "" {
 		r.Events.Eventf(b, nil, corev1.EventTypeNormal, "BackupKept", "Delete", "backup %s stays in %s: %s is being deleted, not the backup", backupOf(b), f.kvc.Spec.Backup.URL, larger)
 		return 0, r.hold(ctx, b, false)
+	}
+	if found := f.find(backupOf(b)); err == nil && !forcedDeletion(b) {
+		switch {
+		case f.status == nil || f.status.Looked == 0:
+			err = errors.New("it may be one of the last: the nodes have not listed the backups")
+		case found == nil || !good(found):
+		case f.pruning.wait > 0:
+			return f.pruning.wait, nil
+		case f.pruning.spare != "":
+			const message = "backup %s stays in %s, since %s. To delete it anyway: kubectl kv backup rm %s"
+			for _, about := range []client.Object{b, f.kvc} {
+				r.Events.Eventf(about, nil, corev1.EventTypeWarning, "BackupKept", "Delete", message,
+					found.Name, f.kvc.Spec.Backup.URL, f.pruning.spare, found.Name)
+			}
+			return 0, r.hold(ctx, b, false)
+		}
 	}
 	if err == nil {
 		key := client.ObjectKeyFromObject(f.kvc)

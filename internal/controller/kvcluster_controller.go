@@ -150,6 +150,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 		r.growVolumes,         // where storage.size grew
 		r.restartPods,         // at most one, where the template changed
 		r.replaceVolume,       // at most one, where a pod asks for it
+		r.prepareForDeletion,  // what must outlive the KVCluster
 		r.chooseNextVisit,     // when to look again
 	} {
 		failures = append(failures, p(ctx, s))

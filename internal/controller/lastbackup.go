@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
@@ -32,10 +33,8 @@ const (
 
 // backUpLast has one more backup made before the volumes go, if spec.backup.final asks for that.
 // It returns true when the pods may go: the backup is there, or is given up.
-func (r *Reconciler) backUpLast(ctx context.Context, s *scope) (done bool, err error) {
-	wish := s.kvc.Spec.Backup
-	if wish == nil || !wish.Final || s.kvc.Spec.Storage.WhenDeleted != v1alpha1.Delete || s.before.ClusterID == "" ||
-		s.statefulSet == nil || s.statefulSet.DeletionTimestamp != nil || s.kvc.Annotations[annotationLastBackup] != "" {
+func (r *Reconciler) backUpLast(ctx context.Context, s *scope, record *corev1.ConfigMap) (done bool, err error) {
+	if !wantsFinalBackup(s.kvc) || s.kvc.Annotations[annotationLastBackup] != "" || !s.mayHaveData(record) {
 		return true, nil
 	}
 	larger, err := r.leaving(ctx, "v1", "Namespace", s.kvc.Namespace)
@@ -47,6 +46,10 @@ func (r *Reconciler) backUpLast(ctx context.Context, s *scope) (done bool, err e
 	switch {
 	case larger != "":
 		giveUp = larger + " is being deleted, and the pods with it"
+	case s.statefulSet == nil || s.statefulSet.DeletionTimestamp != nil:
+		giveUp = "the StatefulSet was deleted first"
+	case s.before.ClusterID == "":
+		giveUp = "the cluster has not started on its volumes"
 	case s.liveReplicas() == 0:
 		giveUp = "the cluster is stopped"
 	}
@@ -61,26 +64,59 @@ func (r *Reconciler) backUpLast(ctx context.Context, s *scope) (done bool, err e
 		if err := r.keepBackup(ctx, s.kvc, made); err != nil {
 			return false, err
 		}
-		r.event(s, corev1.EventTypeNormal, "LastBackupMade", "Delete", "backup %s in %s has everything that was acknowledged before %s", made.Name, wish.URL, clockTime(made.Taken))
-	} else {
-		r.event(s, corev1.EventTypeWarning, "LastBackupFailed", "Delete", "the volumes stay, since no last backup was made: %s. A KVCluster of this name takes them up again", giveUp)
 	}
 	before := s.kvc.DeepCopy()
-	if s.kvc.Annotations == nil {
-		s.kvc.Annotations = map[string]string{}
-	}
-	s.kvc.Annotations[annotationLastBackup] = outcome
-	if err := r.Patch(ctx, s.kvc, client.MergeFrom(before)); err != nil {
+	metav1.SetMetaDataAnnotation(&s.kvc.ObjectMeta, annotationLastBackup, outcome)
+	// With a lock: a stale cache may lack the outcome that an earlier pass recorded.
+	if err := r.Patch(ctx, s.kvc, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
 		return false, client.IgnoreNotFound(fmt.Errorf("note the last backup: %w", err))
 	}
+	if made != nil {
+		r.event(s, corev1.EventTypeNormal, "LastBackupMade", "Delete", "backup %s in %s has everything that was acknowledged before %s",
+			made.Name, s.kvc.Spec.Backup.URL, clockTime(made.Taken))
+	} else {
+		r.event(s, corev1.EventTypeWarning, "LastBackupFailed", "Delete",
+			"the volumes stay, since no last backup was made: %s. A KVCluster of this name takes them up again", giveUp)
+	}
 	return true, nil
+}
+
+// wantsFinalBackup tells whether the volumes may be deleted only after one more backup.
+func wantsFinalBackup(kvc *v1alpha1.KVCluster) bool {
+	return kvc.Spec.Backup != nil && kvc.Spec.Backup.Final && kvc.Spec.Storage.WhenDeleted == v1alpha1.Delete
+}
+
+// mayHaveData tells whether clients may have written to the volumes, under this KVCluster or an earlier one.
+func (s *scope) mayHaveData(record *corev1.ConfigMap) bool {
+	if neverServed(record) {
+		return false
+	}
+	if record != nil {
+		if r, err := objects.ReadRecord(record); err != nil || r.Map != nil {
+			return true
+		}
+	}
+	return s.before.ClusterID != "" || s.inheritedVolumes()
+}
+
+// inheritedVolumes tells whether any volume claim is older than the KVCluster.
+func (s *scope) inheritedVolumes() bool {
+	for _, claim := range s.claims {
+		if claim.CreationTimestamp.Before(&s.kvc.CreationTimestamp) {
+			return true
+		}
+	}
+	return false
 }
 
 // lastBackup returns the backup that was begun since the KVCluster was deleted, and asks for one as
 // long as there is none. giveUp says why there will be none.
 func (r *Reconciler) lastBackup(ctx context.Context, s *scope) (made *cluster.Backup, giveUp string, err error) {
-	if err := r.provePeers(ctx, s); err != nil {
-		return nil, "", err
+	// The certificates in use are kept: their Secrets may be gone, and the nodes would not trust new ones.
+	if peers := r.planes.of(s.kvc).peers.Load(); peers == nil || peers.Identity == nil {
+		if err := r.provePeers(ctx, s); err != nil {
+			return nil, "", err
+		}
 	}
 	// The time of a deletion has no more than seconds: what was written in the last one counts, too.
 	one, key, deleted := r.planes.of(s.kvc), s.key(), s.kvc.DeletionTimestamp.Add(time.Second)
@@ -90,7 +126,7 @@ func (r *Reconciler) lastBackup(ctx context.Context, s *scope) (made *cluster.Ba
 	one.door.Store(&door{clusterID: s.before.ClusterID, dial: one.dial, seats: r.seats(ctx, s, nil)})
 	status, err := r.backupsOf(ctx, key, backupWatch)
 	if err == nil {
-		if last := newestWhole(status); last != nil && last.Taken >= cluster.MillisOf(deleted) {
+		if last := newestWhole(status); last != nil && good(last) && last.Taken >= cluster.MillisOf(deleted) {
 			return last, "", nil
 		}
 	}

@@ -22,10 +22,11 @@ import (
 const finalizer = "ringkv.dev/cleanup"
 
 func (r *Reconciler) addFinalizer(ctx context.Context, s *scope) error {
-	if controllerutil.ContainsFinalizer(s.kvc, finalizer) {
+	if controllerutil.ContainsFinalizer(s.kvc, finalizer) && s.kvc.Annotations[annotationLastBackup] == "" {
 		return nil
 	}
 	before := s.kvc.DeepCopy()
+	delete(s.kvc.Annotations, annotationLastBackup) // copied from a KVCluster that was being deleted
 	controllerutil.AddFinalizer(s.kvc, finalizer)
 	if err := r.Patch(ctx, s.kvc, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
 		s.skipStatus = true

@@ -54,6 +54,8 @@ type plane struct {
 	noPod     podEvent
 	// sought is the search for what a new cluster begins with; nil before it. As status.
 	sought *sought
+	// ownersFixed are the objects whose owner references the operator may not change. As status.
+	ownersFixed map[types.UID]bool
 }
 
 // writtenStatus remembers a write of the status: when, and what it made of what.
@@ -137,6 +139,7 @@ func (p *planes) start(key types.NamespacedName, kvc *v1alpha1.KVCluster) *plane
 	store := newRecordStore(r.Client, r.Reader, kvc, r.Clock)
 	ctx, stop := context.WithCancel(context.Background())
 	one := &plane{uid: kvc.UID, store: store, stop: stop, lasting: lasting{}, replaced: map[cluster.NodeID]bool{}}
+	one.ownersFixed = map[types.UID]bool{}
 	one.heard.nodes = map[string]cluster.NodeStatus{}
 	one.dial = func(seat coordinator.Seat) cluster.Admin { return r.Dial(key, one.peers.Load(), seat) }
 	one.coordinator = coordinator.New(coordinator.Config{

@@ -3,6 +3,7 @@ package controller
 import (
 	"context"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -23,23 +24,28 @@ import (
 //
 // A KVCluster that once had a record (status.clusterID) and has none now is not
 // a new cluster: Load fails, and nothing is started on its volumes.
+//
+// The ConfigMap has no owner, like the volumes that it describes: see retain.go.
 type recordStore struct {
 	client client.Client
 	reader client.Reader // without a cache: a stale record helps nobody
 	clock  func() time.Time
 	key    types.NamespacedName
 
-	mu        sync.Mutex
-	owner     metav1.OwnerReference
-	labels    map[string]string
-	clusterID string // status.clusterID: not empty once there was a record
+	mu          sync.Mutex
+	owner       types.UID // of the KVCluster
+	annotations map[string]string
+	labels      map[string]string
+	clusterID   string // status.clusterID: not empty once there was a record
 	// known is the record as last loaded or saved, nil when that is not known.
 	// Heartbeats ask for the record every second and this process is the only
 	// one that writes it, so it is read again only once in a while; a wrong idea
 	// of it is found out by Save at the latest, which then forgets it.
 	known     *coordinator.Record
 	knownFrom time.Time
-	orphan    bool // a deleted KVCluster left it, and nobody has written it since
+	orphan    bool      // a deleted KVCluster left it, and nobody has written it since
+	uid       types.UID // of the ConfigMap; empty if there is none, or it is not this cluster's
+	owned     bool      // an earlier release made the KVCluster its owner
 }
 
 // recordTrust is how long a record is taken to be as it was read.
@@ -50,9 +56,10 @@ var _ coordinator.Store = (*recordStore)(nil)
 func newRecordStore(c client.Client, reader client.Reader, kvc *v1alpha1.KVCluster, clock func() time.Time) *recordStore {
 	s := &recordStore{
 		client: c, reader: reader, clock: clock,
-		key:    types.NamespacedName{Namespace: kvc.Namespace, Name: objects.RecordName(kvc.Name)},
-		owner:  *metav1.NewControllerRef(kvc, v1alpha1.GroupVersion.WithKind("KVCluster")),
-		labels: objects.Labels(kvc),
+		key:         types.NamespacedName{Namespace: kvc.Namespace, Name: objects.RecordName(kvc.Name)},
+		owner:       kvc.UID,
+		annotations: objects.RecordAnnotations(kvc),
+		labels:      objects.Labels(kvc),
 	}
 	s.remember(kvc.Status.ClusterID)
 	return s
@@ -89,6 +96,7 @@ func (s *recordStore) read(ctx context.Context) (*coordinator.Record, error) {
 	var cm corev1.ConfigMap
 	err := s.reader.Get(ctx, s.key, &cm)
 	if apierrors.IsNotFound(err) {
+		s.uid, s.owned = "", false
 		if s.clusterID != "" {
 			return nil, fmt.Errorf("ConfigMap %s, the record of cluster %s, is gone: restore it (see https://github.com/ringkv/ringkv/blob/main/docs/operate/recover.md#the-record-is-gone), nothing is started anew on volumes that may hold data", s.key.Name, s.clusterID)
 		}
@@ -100,7 +108,8 @@ func (s *recordStore) read(ctx context.Context) (*coordinator.Record, error) {
 	if err := s.checkOwner(&cm); err != nil {
 		return nil, err
 	}
-	s.orphan = metav1.GetControllerOf(&cm) == nil
+	s.uid, s.owned = cm.UID, metav1.GetControllerOf(&cm) != nil
+	s.orphan = !s.owned && cm.Annotations[objects.AnnotationClusterUID] != string(s.owner)
 	r, err := objects.ReadRecord(&cm)
 	if err != nil {
 		return nil, err
@@ -120,7 +129,7 @@ func (s *recordStore) Save(ctx context.Context, r *coordinator.Record) error {
 	cm := &corev1.ConfigMap{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: s.key.Namespace, Name: s.key.Name, ResourceVersion: r.Version,
-			Labels: s.labels, OwnerReferences: []metav1.OwnerReference{s.owner},
+			Labels: s.labels, Annotations: maps.Clone(s.annotations),
 		},
 		Data: data,
 	}
@@ -140,7 +149,33 @@ func (s *recordStore) Save(ctx context.Context, r *coordinator.Record) error {
 	}
 	r.Version = cm.ResourceVersion
 	s.known, s.knownFrom, s.orphan = r.Clone(), s.clock(), false
+	s.uid, s.owned = cm.UID, false
 	return nil
+}
+
+// object returns name and UID of the ConfigMap as it was last read or written; nil if there is none.
+func (s *recordStore) object() *corev1.ConfigMap {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.uid == "" {
+		return nil
+	}
+	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: s.key.Namespace, Name: s.key.Name, UID: s.uid}}
+}
+
+// disown removes the owner reference that an earlier release put on the ConfigMap.
+func (s *recordStore) disown(ctx context.Context) error {
+	s.mu.Lock()
+	owned := s.owned
+	s.mu.Unlock()
+	if !owned {
+		return nil
+	}
+	r, err := s.Load(ctx)
+	if err != nil || r.Version == "" {
+		return err
+	}
+	return s.Save(ctx, r)
 }
 
 // inherited tells whether the record is that of a deleted KVCluster.
@@ -151,14 +186,14 @@ func (s *recordStore) inherited() bool {
 }
 
 // checkOwner refuses a ConfigMap that is somebody else's, or that goes away with
-// an earlier KVCluster of this name. One without an owner was kept by such a
-// KVCluster on purpose (storage.whenDeleted: Retain), and is taken over.
+// an earlier KVCluster of this name. One without an owner is this cluster's, or was
+// retained with the volumes of such a KVCluster and is taken over.
 func (s *recordStore) checkOwner(cm *corev1.ConfigMap) error {
 	ref := metav1.GetControllerOf(cm)
 	switch {
 	case cm.DeletionTimestamp != nil:
 		return fmt.Errorf("ConfigMap %s is being deleted", s.key.Name)
-	case ref != nil && ref.UID != s.owner.UID:
+	case ref != nil && ref.UID != s.owner:
 		return &errNotOurs{"ConfigMap", s.key.Name, ref.Kind + " " + ref.Name + " with UID " + string(ref.UID)}
 	case ref == nil && !hasLabels(cm, s.labels):
 		return &errNotOurs{"ConfigMap", s.key.Name, "somebody else"}

@@ -8,6 +8,7 @@ import (
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
@@ -30,6 +31,10 @@ var _ = Describe("The record of a cluster", func() {
 		cm := &corev1.ConfigMap{}
 		ExpectWithOffset(1, api.Get(ctx, client.ObjectKey{Namespace: kvc.Namespace, Name: objects.RecordName(kvc.Name)}, cm)).To(Succeed())
 		return cm
+	}
+	ownedBy := func(uid types.UID) []metav1.OwnerReference {
+		owner := &metav1.ObjectMeta{Name: "demo", UID: uid}
+		return []metav1.OwnerReference{*metav1.NewControllerRef(owner, v1alpha1.GroupVersion.WithKind("KVCluster"))}
 	}
 	save := func(ctx context.Context) {
 		r := &coordinator.Record{ClusterID: "c1", Initialized: true, Map: &cluster.Map{ClusterID: "c1", Revision: 1}}
@@ -97,20 +102,34 @@ var _ = Describe("The record of a cluster", func() {
 		Entry("when it is empty", func(cm *corev1.ConfigMap) { cm.Data = nil }, `has format ""`),
 		Entry("when it is of a later format", func(cm *corev1.ConfigMap) { cm.Data["format"] = "3" }, `has format "3"`),
 		Entry("when it is another cluster's", func(cm *corev1.ConfigMap) { cm.Data["record.json"] = `{"clusterID":"c2"}` }, `the record of cluster "c2"`),
-		Entry("when it goes with an earlier KVCluster", func(cm *corev1.ConfigMap) { cm.OwnerReferences[0].UID = "earlier" }, "belongs to KVCluster demo with UID earlier"),
+		Entry("when it goes with an earlier KVCluster", func(cm *corev1.ConfigMap) { cm.OwnerReferences = ownedBy("earlier") }, "belongs to KVCluster demo with UID earlier"),
 		Entry("when it is somebody else's", func(cm *corev1.ConfigMap) { cm.OwnerReferences, cm.Labels = nil, nil }, "belongs to somebody else"),
 	)
 
 	It("is taken over when an earlier KVCluster left it on purpose", func(ctx context.Context) {
 		save(ctx)
-		cm := live(ctx)
-		cm.OwnerReferences = nil
-		Expect(api.Update(ctx, cm)).To(Succeed())
+		kvc.UID = "the-next-one"
 		s := open()
 		r, err := s.Load(ctx)
 		Expect(err).NotTo(HaveOccurred())
 		Expect(r.ClusterID).To(Equal("c1"))
+		Expect(s.inherited()).To(BeTrue())
 		Expect(s.Save(ctx, r)).To(Succeed())
-		Expect(live(ctx).OwnerReferences).To(HaveLen(1))
+		s = open()
+		Expect(s.Load(ctx)).NotTo(BeNil())
+		Expect(s.inherited()).To(BeFalse())
+	})
+
+	It("loses the owner that an earlier release gave it", func(ctx context.Context) {
+		save(ctx)
+		cm := live(ctx)
+		cm.OwnerReferences, cm.Annotations = ownedBy(kvc.UID), nil
+		Expect(api.Update(ctx, cm)).To(Succeed())
+		s := open()
+		Expect(s.Load(ctx)).NotTo(BeNil())
+		Expect(s.inherited()).To(BeFalse())
+		Expect(s.disown(ctx)).To(Succeed())
+		Expect(live(ctx).OwnerReferences).To(BeEmpty())
+		Expect(live(ctx).Data).To(Equal(cm.Data))
 	})
 })

@@ -60,7 +60,7 @@ func (r *Reconciler) decideRestore(ctx context.Context, s *scope, one *plane, re
 		if spec != nil && s.before.ClusterID == "" && one.store.inherited() && !begunWith(m, restoreWish(spec)) {
 			s.undecided = true
 			return nil, &coordinator.Blocked{Reason: reasonDataFound, Message: fmt.Sprintf(
-				"an earlier KVCluster %s left its data, which a restore does not replace. To go on with that data, remove spec.restore. To restore, choose another name, or set storage.whenDeleted to Delete, delete this KVCluster and make it again: that deletes the old data",
+				"an earlier KVCluster %s left its data, which a restore does not replace. To go on with that data, remove spec.restore. To restore, choose another name, or set storage.whenDeleted to Delete without backup.final, delete this KVCluster and make it again: that deletes the old data",
 				s.kvc.Name)}
 		}
 		return m.Restore, nil

@@ -83,6 +83,13 @@ func (s *secrets) get(ctx context.Context, key types.NamespacedName) (*corev1.Se
 	return secret, nil
 }
 
+// cached returns a Secret if it was read recently, else nil. It must not be changed.
+func (s *secrets) cached(key types.NamespacedName) *corev1.Secret {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.known[key].secret
+}
+
 func (s *secrets) remember(secret *corev1.Secret) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -108,7 +108,8 @@ func Backup(c *v1alpha1.KVCluster, backup string) *v1alpha1.KVBackup {
 	return &v1alpha1.KVBackup{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: c.Namespace, Name: BackupName(c.Name, backup),
-			Labels: map[string]string{LabelName: AppName, LabelInstance: c.Name, LabelComponent: "backup", LabelManagedBy: Manager},
+			Labels:      map[string]string{LabelName: AppName, LabelInstance: c.Name, LabelComponent: "backup", LabelManagedBy: Manager},
+			Annotations: NoPrune(),
 		},
 		Spec: v1alpha1.KVBackupSpec{Cluster: c.Name, Backup: backup},
 	}

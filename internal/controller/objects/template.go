@@ -33,7 +33,7 @@ func template(c *v1alpha1.KVCluster, in StatefulSetInput) *corev1ac.PodTemplateS
 	if left := RestoreOf(in.Live); in.Restore == (Place{}) && left != in.Restore {
 		with := in
 		with.Restore = left
-		if same := podTemplate(c, with, latest); has(in.Live.Spec.Template, same) {
+		if same := podTemplate(c, with, latest); restartsNothing(in.Live.Spec.Template, same) {
 			return same
 		}
 	}
@@ -48,9 +48,27 @@ func template(c *v1alpha1.KVCluster, in StatefulSetInput) *corev1ac.PodTemplateS
 	return next
 }
 
+// restartsNothing tells whether pods of a live template are current under config, too. See Current.
+func restartsNothing(live corev1.PodTemplateSpec, config *corev1ac.PodTemplateSpecApplyConfiguration) bool {
+	if digest := config.Annotations[annotationTemplate]; digest != "" {
+		return digest == live.Annotations[annotationTemplate]
+	}
+	return has(live, config)
+}
+
 // has tells whether a live template has all that config sets. Fields that config does
 // not set may have any value: the API server fills in defaults. So a change that only
 // takes fields out is not seen here; it is made in the older form.
 func has(live corev1.PodTemplateSpec, config *corev1ac.PodTemplateSpecApplyConfiguration) bool {
-	return equality.Semantic.DeepDerivative(*convert[corev1.PodTemplateSpec](config), live)
+	wanted := convert[corev1.PodTemplateSpec](config)
+	// DeepDerivative compares numbers even if they are not set, so the one that the API server defaults is ignored here.
+	live = *live.DeepCopy()
+	for _, ctr := range live.Spec.Containers {
+		for _, p := range []*corev1.Probe{ctr.StartupProbe, ctr.LivenessProbe, ctr.ReadinessProbe} {
+			if p != nil {
+				p.SuccessThreshold = 0
+			}
+		}
+	}
+	return equality.Semantic.DeepDerivative(*wanted, live)
 }

@@ -89,6 +89,10 @@ func (b *backups) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error
 	if err != nil {
 		return err
 	}
+	force := map[string]string{objects.AnnotationDeleteBackup: "true"}
+	if err := b.cluster.merge(ctx, one, map[string]any{"metadata": map[string]any{"annotations": force}}); err != nil {
+		return err
+	}
 	if err := b.cluster.client.Delete(ctx, one); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("%w: %w", target.ErrRefused, err)
 	}

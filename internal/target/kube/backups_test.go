@@ -2,6 +2,8 @@ package kube
 
 import (
 	"context"
+	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/target"
 	"github.com/ringkv/ringkv/internal/target/targettest"
@@ -32,8 +35,17 @@ func operatorOf(p *pods, refuse string) interceptor.Funcs {
 			_, err := p.backups.StartBackup(ctx, cluster.StartBackup{Name: b.Spec.Backup})
 			return err
 		},
-		Patch: func(ctx context.Context, c client.WithWatch, o client.Object, _ client.Patch, _ ...client.PatchOption) error {
+		Delete: func(ctx context.Context, c client.WithWatch, o client.Object, _ ...client.DeleteOption) error {
+			if refuse == "" && o.GetAnnotations()[objects.AnnotationDeleteBackup] != "true" {
+				return errors.New("the operator would keep the newest backup")
+			}
+			return c.Delete(ctx, o)
+		},
+		Patch: func(ctx context.Context, c client.WithWatch, o client.Object, patch client.Patch, _ ...client.PatchOption) error {
 			b := o.(*v1alpha1.KVBackup)
+			if data, err := patch.Data(b); err != nil || !strings.Contains(string(data), annotationVerify) {
+				return c.Patch(ctx, b, patch)
+			}
 			if refuse == "" {
 				_, err := p.backups.VerifyBackup(ctx, cluster.NamedBackup{Name: b.Spec.Backup})
 				return err

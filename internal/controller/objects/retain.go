@@ -1,0 +1,50 @@
+package objects
+
+import (
+	"maps"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/ringkv/ringkv/api/v1alpha1"
+)
+
+// AnnotationClusterUID names the KVCluster that last wrote an object which outlives it.
+const AnnotationClusterUID = "ringkv.dev/cluster-uid"
+
+// AnnotationDeleteBackup set to "true" on a KVBackup makes its deletion delete the backup even if it is one of the last.
+const AnnotationDeleteBackup = "ringkv.dev/delete-backup"
+
+// NoPrune returns the annotations that keep Argo CD from deleting an object without an owner. When it tracks by label, it takes
+// everything with LabelInstance for part of the Application of that name.
+func NoPrune() map[string]string {
+	return map[string]string{
+		"argocd.argoproj.io/sync-options":    "Prune=false,Delete=false",
+		"argocd.argoproj.io/compare-options": "IgnoreExtraneous",
+	}
+}
+
+// RecordAnnotations are the annotations of the cluster record.
+func RecordAnnotations(c *v1alpha1.KVCluster) map[string]string {
+	annotations := map[string]string{AnnotationClusterUID: string(c.UID)}
+	maps.Copy(annotations, NoPrune())
+	return annotations
+}
+
+// RecordOwner is the reference that ties an object to the cluster record.
+func RecordOwner(record metav1.Object) metav1.OwnerReference {
+	return metav1.OwnerReference{APIVersion: "v1", Kind: "ConfigMap", Name: record.GetName(), UID: record.GetUID()}
+}
+
+// RetainedPasswordName is the Secret that keeps the generated password for as long as the volumes exist.
+func RetainedPasswordName(cluster string) string { return cluster + "-retained-password" }
+
+// RetainedPassword is that Secret, without a name yet. It is deleted with the cluster record.
+func RetainedPassword(c *v1alpha1.KVCluster, record metav1.Object, data map[string][]byte) *corev1.Secret {
+	owner := RecordOwner(record)
+	owner.Controller = ptr.To(true)
+	secret := Secret(c, corev1.SecretTypeOpaque, data)
+	secret.OwnerReferences = []metav1.OwnerReference{owner}
+	return secret
+}
