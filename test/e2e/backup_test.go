@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"context"
+	"strings"
 	"time"
 
 	. "github.com/onsi/ginkgo/v2"
@@ -50,27 +52,93 @@ func restoring() {
 		ledger.UnderLoad(ctx, demo, "13 deleted with its volumes and restored", framework.NoLimit, func() {
 			resume, err := demo.Load.Rest(ctx) // who writes while a cluster is deleted loses that
 			Expect(err).NotTo(HaveOccurred())
-			framework.Say("delete the KVCluster and its volumes")
-			demo.Delete(ctx)
-			framework.Within(ctx, framework.Deleted, func(g Gomega) {
-				left, err := env.Kubectl(ctx, "--namespace", framework.Namespace, "get",
-					"kvclusters,statefulsets,pods,services,pvc,pdb,configmaps,serviceaccounts", "--output=name",
-					"--selector=app.kubernetes.io/instance="+demo.Name)
-				g.Expect(err).NotTo(HaveOccurred())
-				g.Expect(left).To(Or(BeEmpty(), ContainSubstring("No resources found")), "objects that are left")
-			})
+			lost := demo.Current(ctx).Status.ClusterID
+			framework.Say("delete the KVCluster and its volumes in the foreground, as Argo CD does")
+			demo.Delete(ctx, foreground)
+			expectLeft(ctx, demo)
 			backups, err := env.Kubectl(ctx, "--namespace", framework.Namespace, "get", "kvbackups")
 			Expect(err).NotTo(HaveOccurred())
 			AddReportEntry("kubectl get kvbackups", backups)
 			Expect(backups).To(ContainSubstring("under-load"), "backups outlive their KVCluster")
 
-			framework.Say("restore it into 4 nodes and %d partitions", 2*partitions)
+			tryRestore(ctx, place)
+
+			framework.Say("apply a manifest without spec.restore")
+			demo.Apply(ctx, 0, oneNode, func(s *v1alpha1.KVClusterSpec) {
+				s.Backup = &v1alpha1.BackupSpec{BackupPlace: place, Schedule: new("")}
+			})
+			Expect(demo.WaitReason(ctx, framework.InForce, v1alpha1.ConditionEarlierBackups, "EarlierBackupsFound")).To(ContainSubstring(lost))
+			demo.Delete(ctx)
+			expectLeft(ctx, demo)
+
+			framework.Say("apply one that restores if there is a backup, with 4 nodes and %d partitions", 2*partitions)
 			demo.Apply(ctx, 2*partitions, func(s *v1alpha1.KVClusterSpec) {
-				s.Nodes, s.Restore = 4, &v1alpha1.RestoreSpec{BackupPlace: place}
+				s.Nodes, s.Restore = 4, &v1alpha1.RestoreSpec{BackupPlace: place, IfNoBackup: v1alpha1.IfNoBackupStartEmpty}
 			})
 			demo.WaitRebalanced(ctx, framework.Rebalanced)
 			demo.ExpectShape(ctx)
+			Expect(demo.Current(ctx).Status.Restore.Backup).To(HavePrefix(lost + "/"))
+			expectNoRestart(ctx, demo)
 			Expect(resume(ctx)).To(Succeed())
 		})
-	}, SpecTimeout(8*time.Minute))
+	}, SpecTimeout(10*time.Minute))
+
+	It("has the public root certificates in its image", Label("backup", "roots"), func(ctx SpecContext) {
+		stage.Empty(ctx)
+		place := env.StartUntrustedStore(ctx)
+		probe := framework.NewDemo(env, "roots")
+		probe.Apply(ctx, 0, oneNode, func(s *v1alpha1.KVClusterSpec) { s.Restore = &v1alpha1.RestoreSpec{BackupPlace: place} })
+		Expect(probe.WaitReason(ctx, framework.InForce, v1alpha1.ConditionDegraded, "CertificateUntrusted")).
+			To(ContainSubstring("candidate authority certificate %q", framework.PublicRoot))
+	}, SpecTimeout(4*time.Minute))
+}
+
+const foreground = client.PropagationPolicy(metav1.DeletePropagationForeground)
+
+func oneNode(s *v1alpha1.KVClusterSpec) {
+	s.Nodes, s.ReplicationFactor, s.Storage.WhenDeleted = 1, 1, v1alpha1.Delete
+}
+
+// tryRestore makes the trial restore that the manual recommends, and deletes it in the foreground with retained volumes.
+func tryRestore(ctx context.Context, place v1alpha1.BackupPlace) {
+	framework.Say("kubectl kv restore --to trial")
+	out, err := env.Kvctl(ctx, "--namespace", framework.Namespace, "restore", "--from", place.URL+"?endpoint="+place.Endpoint,
+		"--secret", place.SecretName, "--to", "trial", "--nodes", "1", "--storage", "2Gi")
+	AddReportEntry("kubectl kv restore", out)
+	Expect(err).NotTo(HaveOccurred())
+	Expect(out).To(And(ContainSubstring("of %s/demo", framework.Namespace), ContainSubstring("makes no backups")))
+	trial := framework.NewDemo(env, "trial")
+	trial.WaitRebalanced(ctx, framework.Rebalanced)
+	expectNoRestart(ctx, trial)
+	Expect(trial.Current(ctx).Spec.Backup).To(BeNil())
+	pod, err := trial.Pod(ctx, trial.PodName(0))
+	Expect(err).NotTo(HaveOccurred())
+	Expect(pod.Spec.Containers[0].Resources.Limits.Memory().String()).To(Equal("512Mi"), "as the original had")
+
+	trial.Delete(ctx, foreground)
+	expectLeft(ctx, trial, "persistentvolumeclaim/data-trial-0", "configmap/trial-map", "secret/trial-retained-password")
+	_, err = env.Kubectl(ctx, "--namespace", framework.Namespace, "delete", "pvc,configmap", "--selector=app.kubernetes.io/instance=trial")
+	Expect(err).NotTo(HaveOccurred())
+	expectLeft(ctx, trial)
+}
+
+// expectLeft waits until exactly these objects of a deleted KVCluster exist.
+func expectLeft(ctx context.Context, demo *framework.Demo, objects ...string) {
+	GinkgoHelper()
+	framework.Within(ctx, framework.Deleted, func(g Gomega) {
+		left, err := env.Kubectl(ctx, "--namespace", framework.Namespace, "get",
+			"kvclusters,statefulsets,pods,services,pvc,pdb,configmaps,serviceaccounts,secrets", "--output=name", "--ignore-not-found",
+			"--selector=app.kubernetes.io/instance="+demo.Name)
+		g.Expect(err).NotTo(HaveOccurred())
+		g.Expect(strings.Fields(left)).To(ConsistOf(objects), "objects that are left")
+	})
+}
+
+// expectNoRestart checks that a restored cluster runs the pods that loaded the backup: later ones would not mount its credentials.
+func expectNoRestart(ctx context.Context, demo *framework.Demo) {
+	GinkgoHelper()
+	set, err := demo.StatefulSet(ctx)
+	Expect(err).NotTo(HaveOccurred())
+	Expect(set.Spec.Template.Spec.Volumes).To(ContainElement(HaveField("Name", "restore-credentials")))
+	Expect(demo.Pods(ctx)).To(HaveEach(HaveField("Labels", HaveKeyWithValue("controller-revision-hash", set.Status.UpdateRevision))))
 }

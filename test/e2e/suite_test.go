@@ -70,6 +70,7 @@ var _ = Describe("A KVCluster under load", Ordered, ContinueOnFailure, func() {
 		stage.Spoil()
 	}, NodeTimeout(2*time.Minute))
 
+	fencing()
 	installing()
 	connecting()
 	guarding()

@@ -130,6 +130,18 @@ func (d *Demo) WaitRebalanced(ctx context.Context, b Budget) {
 	})
 }
 
+// WaitReason waits until a condition is True for that reason, and returns its message.
+func (d *Demo) WaitReason(ctx context.Context, b Budget, kind, reason string) (message string) {
+	Within(ctx, b, func(g gomega.Gomega) {
+		c := d.Current(ctx)
+		expectCondition(g, c, kind, metav1.ConditionTrue)
+		condition := meta.FindStatusCondition(c.Status.Conditions, kind)
+		g.Expect(condition.Reason).To(gomega.Equal(reason), condition.Message)
+		message = condition.Message
+	})
+	return message
+}
+
 func expectCondition(g gomega.Gomega, c *v1alpha1.KVCluster, kind string, status metav1.ConditionStatus) {
 	condition := meta.FindStatusCondition(c.Status.Conditions, kind)
 	g.Expect(condition).NotTo(gomega.BeNil(), "condition %s of %s", kind, c.Name)
@@ -178,9 +190,9 @@ func (d *Demo) Claims(ctx context.Context) (map[string]*corev1.PersistentVolumeC
 
 // Delete deletes the KVCluster and waits until it is gone; it being gone already
 // is fine.
-func (d *Demo) Delete(ctx context.Context) {
+func (d *Demo) Delete(ctx context.Context, options ...client.DeleteOption) {
 	c := &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: d.Name}}
-	gomega.Expect(client.IgnoreNotFound(d.env.Client.Delete(ctx, c))).To(gomega.Succeed())
+	gomega.Expect(client.IgnoreNotFound(d.env.Client.Delete(ctx, c, options...))).To(gomega.Succeed())
 	Within(ctx, Deleted, func(g gomega.Gomega) {
 		_, err := d.Get(ctx)
 		g.Expect(apierrors.IsNotFound(err)).To(gomega.BeTrue(), "KVCluster %s: %v", d.Name, err)

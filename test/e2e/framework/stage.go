@@ -53,16 +53,21 @@ func (s *Stage) Ready(ctx context.Context) *Demo {
 // Renew returns a new KVCluster at rest and without load, as Demo.Apply makes it. It is
 // for one scenario alone.
 func (s *Stage) Renew(ctx context.Context, partitions int32, edits ...func(*v1alpha1.KVClusterSpec)) *Demo {
-	s.env.Uncordon(ctx)
-	s.env.ensureOperator(ctx)
-	s.Clear(ctx)
-	s.env.EnsureNamespace(ctx)
+	s.Empty(ctx)
 	demo := NewDemo(s.env, "demo")
 	demo.Apply(ctx, partitions, edits...)
 	s.Put(demo)
 	s.Spoil()
 	demo.WaitRebalanced(ctx, Rebalanced)
 	return demo
+}
+
+// Empty leaves an operator that works and a namespace with nothing in it.
+func (s *Stage) Empty(ctx context.Context) {
+	s.env.Uncordon(ctx)
+	s.env.ensureOperator(ctx)
+	s.Clear(ctx)
+	s.env.EnsureNamespace(ctx)
 }
 
 // Clear removes every KVCluster of the suite with all that belongs to them.

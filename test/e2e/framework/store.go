@@ -2,11 +2,13 @@ package framework
 
 import (
 	"context"
+	"crypto/x509/pkix"
 	"fmt"
 
 	"github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
@@ -14,11 +16,29 @@ import (
 
 // StartStore starts an S3-compatible store beside the KVCluster, and returns the way to a folder
 // of its bucket. It runs on the control plane, which no scenario touches, and goes with the
-// namespace.
+// namespace. Its certificate is signed by a private authority, which is ca.crt in the Secret.
 func (e *Environment) StartStore(ctx context.Context) v1alpha1.BackupPlace {
-	const name, port = "s3", 9000
-	about := metav1.ObjectMeta{Namespace: Namespace, Name: name, Labels: map[string]string{"app.kubernetes.io/name": "ringkv-s3"}}
+	return e.startStore(ctx, "s3", pkix.Name{CommonName: "ringkv e2e"}, true)
+}
+
+// PublicRoot is the name of a root certificate that every public trust store has.
+const PublicRoot = "Amazon Root CA 1"
+
+// StartUntrustedStore starts a store without ca.crt in its Secret, whose authority has the name of PublicRoot but not its key. A
+// client rejects it either way, but mentions that root in its error only if it has it: no public server is needed to tell.
+func (e *Environment) StartUntrustedStore(ctx context.Context) v1alpha1.BackupPlace {
+	return e.startStore(ctx, "s3-untrusted", pkix.Name{Country: []string{"US"}, Organization: []string{"Amazon"}, CommonName: PublicRoot}, false)
+}
+
+func (e *Environment) startStore(ctx context.Context, name string, issuer pkix.Name, trusted bool) v1alpha1.BackupPlace {
+	const port = 9000
+	host := name + "." + Namespace + ".svc"
+	authority, certificate, key := serverCertificate(issuer, host)
+	about := metav1.ObjectMeta{Namespace: Namespace, Name: name, Labels: map[string]string{"app.kubernetes.io/name": "ringkv-" + name}}
 	secret := &corev1.Secret{ObjectMeta: about, StringData: map[string]string{"AWS_ACCESS_KEY_ID": "AKIASHOP", "AWS_SECRET_ACCESS_KEY": "only the nodes know it"}}
+	if trusted {
+		secret.StringData["ca.crt"] = authority
+	}
 	service := &corev1.Service{ObjectMeta: about, Spec: corev1.ServiceSpec{Selector: about.Labels, Ports: []corev1.ServicePort{{Port: port}}}}
 	pod := &corev1.Pod{ObjectMeta: about, Spec: corev1.PodSpec{
 		RestartPolicy:                 corev1.RestartPolicyNever, // what it keeps is in its memory
@@ -32,7 +52,9 @@ func (e *Environment) StartStore(ctx context.Context) v1alpha1.BackupPlace {
 		},
 		Containers: []corev1.Container{{
 			Name: name, Image: e.S3Image, ImagePullPolicy: corev1.PullNever,
-			EnvFrom: []corev1.EnvFromSource{{SecretRef: &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: name}}}},
+			Env:            []corev1.EnvVar{{Name: "TLS_CERT", Value: certificate}, {Name: "TLS_KEY", Value: key}},
+			ReadinessProbe: &corev1.Probe{PeriodSeconds: 1, ProbeHandler: corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: intstr.FromInt32(port)}}},
+			EnvFrom:        []corev1.EnvFromSource{{SecretRef: &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: name}}}},
 			SecurityContext: &corev1.SecurityContext{
 				AllowPrivilegeEscalation: ptr.To(false),
 				ReadOnlyRootFilesystem:   ptr.To(true),
@@ -43,7 +65,9 @@ func (e *Environment) StartStore(ctx context.Context) v1alpha1.BackupPlace {
 	gomega.Expect(e.Client.Create(ctx, secret)).To(gomega.Succeed())
 	gomega.Expect(e.Client.Create(ctx, service)).To(gomega.Succeed())
 	gomega.Expect(e.Client.Create(ctx, pod)).To(gomega.Succeed())
-	return v1alpha1.BackupPlace{URL: "s3://backups/shop", Endpoint: "http://" + name + "." + Namespace + fmt.Sprintf(".svc:%d", port), SecretName: name}
+	_, err := e.Kubectl(ctx, "--namespace", Namespace, "wait", "--for=condition=Ready", "--timeout=1m", "pod/"+name)
+	gomega.Expect(err).NotTo(gomega.HaveOccurred())
+	return v1alpha1.BackupPlace{URL: "s3://backups/shop", Endpoint: fmt.Sprintf("https://%s:%d", host, port), SecretName: name}
 }
 
 // Rest stops the load where it is until resume is called. It knows what was acknowledged before.

@@ -1,9 +1,10 @@
 // Command s3 is the S3-compatible store of the end-to-end suite: one bucket in memory, called
-// backups. It lets nobody in whose signature is not right.
+// backups. It lets nobody in whose signature is not right, and speaks TLS with the PEM in TLS_CERT and TLS_KEY.
 package main
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net/http"
 	"os"
@@ -28,11 +29,16 @@ func serve(id, secret string) error {
 	if err := store.CreateBucket(context.Background(), "backups"); err != nil {
 		return fmt.Errorf("make the bucket: %w", err)
 	}
+	certificate, err := tls.X509KeyPair([]byte(os.Getenv("TLS_CERT")), []byte(os.Getenv("TLS_KEY")))
+	if err != nil {
+		return fmt.Errorf("read TLS_CERT and TLS_KEY: %w", err)
+	}
 	server := &http.Server{
-		Addr: ":9000", ReadHeaderTimeout: 10 * time.Second,
+		TLSConfig: &tls.Config{Certificates: []tls.Certificate{certificate}},
+		Addr:      ":9000", ReadHeaderTimeout: 10 * time.Second,
 		Handler: gofakes3.New(store, gofakes3.WithV4Auth(map[string]string{id: secret})).Server(),
 	}
-	return server.ListenAndServe()
+	return server.ListenAndServeTLS("", "")
 }
 
 // backend takes an empty delimiter for none, as S3 does.
