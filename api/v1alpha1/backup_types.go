@@ -136,8 +136,26 @@ const (
 )
 
 // RestoreSpec says what a new cluster begins with.
+//
+// +kubebuilder:validation:XValidation:rule="!has(self.ifNoBackup) || self.ifNoBackup != 'StartEmpty' || (!has(self.backup) && !has(self.time))",message="ifNoBackup: StartEmpty restores the newest state, if there is one: remove it, or remove backup and time"
 type RestoreSpec struct {
 	BackupPlace `json:",inline"`
+
+	// Cluster whose backups are restored: NAME or NAMESPACE/NAME of its KVCluster, or its cluster
+	// ID. Required if the location has backups of several clusters; status.restore.candidates then
+	// lists them. With ifNoBackup: StartEmpty the default is this KVCluster's namespace and name.
+	// +kubebuilder:validation:MaxLength=128
+	// +optional
+	Cluster string `json:"cluster,omitempty"`
+
+	// What happens if the location has no backup of that cluster.
+	// Wait (the default): the cluster does not start, and the condition Degraded says why.
+	// StartEmpty: it starts empty, so that one manifest serves for the first installation and for
+	// recovery. It still waits if the location cannot be read. Retained volumes take precedence
+	// over backups. This is the only form of spec.restore that can be added to a running cluster.
+	// +kubebuilder:validation:Enum=Wait;StartEmpty
+	// +optional
+	IfNoBackup IfNoBackup `json:"ifNoBackup,omitempty"`
 
 	// Name of the backup. If several clusters in the place have one of this name, write
 	// CLUSTERID/NAME. If not set, it is the newest.
@@ -157,6 +175,15 @@ type RestoreSpec struct {
 	// +optional
 	Expiry RestoreExpiry `json:"expiry,omitempty"`
 }
+
+// IfNoBackup says what a restore does if there is no backup.
+type IfNoBackup string
+
+// What a restore does if there is no backup.
+const (
+	IfNoBackupWait       IfNoBackup = "Wait"
+	IfNoBackupStartEmpty IfNoBackup = "StartEmpty"
+)
 
 // RestoreExpiry says what becomes of keys that expire.
 type RestoreExpiry string
@@ -196,6 +223,21 @@ type RestoreStatus struct {
 	// +optional
 	Backup string `json:"backup,omitempty"`
 
+	// NAMESPACE/NAME of the KVCluster that made the backup, if the backup records it.
+	// +optional
+	Cluster string `json:"cluster,omitempty"`
+
+	// Fields of the spec that differed from that KVCluster's when the restore began.
+	// +listType=atomic
+	// +optional
+	ChangedSettings []string `json:"changedSettings,omitempty"`
+
+	// Clusters that have backups in the location, the most recent first, while the restore waits
+	// because spec.restore selects none of them or several.
+	// +listType=atomic
+	// +optional
+	Candidates []BackupSource `json:"candidates,omitempty"`
+
 	// Moment that the data is of.
 	// +optional
 	Time *metav1.Time `json:"time,omitempty"`
@@ -208,6 +250,37 @@ type RestoreStatus struct {
 	// +optional
 	ETA *metav1.Time `json:"eta,omitempty"`
 }
+
+// BackupSource is a cluster that has backups in a location.
+type BackupSource struct {
+	// ID of the cluster, for spec.restore.cluster.
+	// +required
+	ClusterID string `json:"clusterID"`
+
+	// NAMESPACE/NAME of its KVCluster. Backups of earlier releases do not record it.
+	// +optional
+	Name string `json:"name,omitempty"`
+
+	// ID of the cluster that this one was restored from.
+	// +optional
+	RestoredFrom string `json:"restoredFrom,omitempty"`
+
+	// Number of complete backups.
+	// +optional
+	Backups int32 `json:"backups"`
+
+	// Number of keys in the newest backup.
+	// +optional
+	Keys int64 `json:"keys"`
+
+	// Latest time that can be restored.
+	// +optional
+	RestorableUntil *metav1.Time `json:"restorableUntil,omitempty"`
+}
+
+// ConditionEarlierBackups is True if the cluster started empty although its backup location has backups
+// of a possible predecessor. Otherwise a KVCluster does not have it.
+const ConditionEarlierBackups = "EarlierBackups"
 
 // ConditionBackedUp is True while the cluster could be restored as spec.backup asks, by what is in
 // the place of the backups. A KVCluster without spec.backup does not have it.

@@ -46,7 +46,6 @@ type KVClusterSpec struct {
 	// Whole: database 0 is whole, too. Applications that were made for one Redis then run with
 	// an address and nothing else changed, and their data has to fit into one node.
 	// +kubebuilder:default=Spread
-	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="databases cannot be changed after the cluster was created: make a new KVCluster with it, and take the data over with spec.restore"
 	// +optional
 	Databases DatabaseLayout `json:"databases,omitempty"`
 

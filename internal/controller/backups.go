@@ -9,6 +9,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
@@ -282,6 +283,26 @@ func (s situation) backedUp() verdict {
 		return no(string(cluster.BackupDamaged), "backup %s of %s cannot be restored: %s", last.Name, clockTime(last.Taken), last.Damage)
 	}
 	return yes(reasonRestorable, "the newest backup is of %s%s", clockTime(last.Taken), readBack(b.status))
+}
+
+// reportEarlierBackups sets or removes the condition EarlierBackups. While the nodes say nothing it stays as it is.
+func (s *scope) reportEarlierBackups(conditions *[]metav1.Condition, now metav1.Time) {
+	var warning string
+	if s.kvc.Spec.Backup != nil && s.kvc.Annotations[objects.AnnotationIgnoreEarlierBackups] != "true" {
+		if s.backups == nil || s.backups.status == nil || s.backups.status.Looked == 0 {
+			return
+		}
+		warning = s.backups.status.EarlierBackups()
+	}
+	if warning == "" {
+		meta.RemoveStatusCondition(conditions, v1alpha1.ConditionEarlierBackups)
+		return
+	}
+	c := yes(reasonEarlierBackupsFound, "%s. To get that data: kubectl kv restore --from %s --from-cluster ID --to NAME. "+
+		"If it is not needed, annotate this KVCluster with %s=true", cut(warning, 700), s.kvc.Spec.Backup.URL,
+		objects.AnnotationIgnoreEarlierBackups).as(v1alpha1.ConditionEarlierBackups)
+	c.ObservedGeneration, c.LastTransitionTime = s.kvc.Generation, now
+	meta.SetStatusCondition(conditions, c)
 }
 
 // readBack says more of good backups. It has nothing that moves on with the log.

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
@@ -54,6 +55,7 @@ var _ = Describe("Backups of a KVCluster", func() {
 		b.kube.inside(func(k *fakeKube) {
 			Expect(k.maps["demo-0"].Backups).To(Equal(cluster.Backups{
 				Place: cluster.BackupPlace{URL: "s3://acme/shop"}, Schedule: "0 3 * * *", KeepDays: 14, KeepAtLeast: 3, Verify: cluster.VerifyWeekly, LogSeconds: 10,
+				Identity: cluster.Identity{Namespace: b.ns, Name: "demo"}, Spec: objects.RecordedSettings(&b.get(ctx).Spec),
 			}))
 		})
 		b.kube.place(func(p *fakeBackups) { p.whole(id, "early") })

@@ -98,12 +98,15 @@ func (r *Reconciler) deleteClaim(ctx context.Context, s *scope, ordinal int, cla
 
 // growVolumes brings the volumes to storage.size, and tells of those that do not come.
 func (r *Reconciler) growVolumes(ctx context.Context, s *scope) error {
+	if s.before.ClusterID == "" && s.volumesTooSmall() {
+		return nil // they are replaced: see renewClaims
+	}
 	wanted := s.kvc.Spec.Storage.Size
 	classes := map[string]*storagev1.StorageClass{}
 	faults := map[string][]string{} // the claims that have one, by what it is
 	for ordinal := range int(s.kvc.Spec.Nodes) {
 		claim := s.claims[ordinal]
-		if claim == nil {
+		if claim == nil || claim.DeletionTimestamp != nil {
 			continue
 		}
 		name := ptr.Deref(claim.Spec.StorageClassName, "")
@@ -185,14 +188,22 @@ func (r *Reconciler) storageClass(ctx context.Context, name string) (*storagev1.
 //
 //	StatefulSet               then
 //	outdated, never started   delete it with its pods, which have no data yet
+//	too small for a restore   the same, and delete the empty volumes
 //	none                      delete the claims that never had a volume, before one is made
 //	else                      nothing
 //
-// The second row also clears away what a deleted KVCluster left behind. It returns
+// The third row also clears away what a deleted KVCluster left behind. It returns
 // true if the StatefulSet must not be written in this pass.
 func (r *Reconciler) renewClaims(ctx context.Context, s *scope) (bool, error) {
 	if set := s.statefulSet; set != nil {
-		if s.plane == nil || s.plane.ClusterID != "" || s.before.ClusterID != "" || !outdatedTemplate(set, s.kvc.Spec.Storage, s.claims, int(s.kvc.Spec.Nodes)) {
+		switch {
+		case s.plane == nil || s.plane.ClusterID != "" || s.before.ClusterID != "":
+			return false, nil
+		case s.volumesTooSmall() && !s.undecided:
+			if discarded, err := r.discardEmptyVolumes(ctx, s); !discarded {
+				return false, err
+			}
+		case !outdatedTemplate(set, s.kvc.Spec.Storage, s.claims, int(s.kvc.Spec.Nodes)):
 			return false, nil
 		}
 		err := r.Delete(ctx, set, client.PropagationPolicy(metav1.DeletePropagationBackground), client.Preconditions{UID: &set.UID})

@@ -49,6 +49,7 @@ const (
 	reasonRestorable             = "Restorable"
 	reasonRunning                = "Running"
 	reasonNoPlace                = "NoPlace"
+	reasonEarlierBackupsFound    = "EarlierBackupsFound"
 	reasonDataFound              = "DataFound"
 	reasonPodsRefused            = "PodsRefused"
 	reasonNodesDown              = "NodesDown"

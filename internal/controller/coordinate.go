@@ -41,6 +41,9 @@ func (r *Reconciler) coordinate(ctx context.Context, s *scope) error {
 	spec := coordinatorSpec(s.kvc, s.seats)
 	spec.Settings.RequirePeerTLS = s.peerTLS // which comes into force when all nodes can
 	backups, err := backupSettings(s.kvc.Spec.Backup)
+	if s.kvc.Spec.Backup != nil {
+		backups.Identity, backups.Spec = identityOf(s.kvc), objects.RecordedSettings(&s.kvc.Spec)
+	}
 	if record.Map != nil && (err != nil || !s.podsReachBackups()) { // told by lookAtBackups
 		backups = record.Map.Settings.Backups
 	}

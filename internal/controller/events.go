@@ -27,6 +27,7 @@ func (r *Reconciler) tellTransitions(s *scope, before, after []metav1.Condition)
 	good := map[string]metav1.ConditionStatus{
 		v1alpha1.ConditionAvailable: metav1.ConditionTrue, v1alpha1.ConditionRebalanced: metav1.ConditionTrue,
 		v1alpha1.ConditionDegraded: metav1.ConditionFalse, v1alpha1.ConditionBackedUp: metav1.ConditionTrue,
+		v1alpha1.ConditionEarlierBackups: metav1.ConditionFalse,
 	}
 	for _, c := range after {
 		wanted, told := good[c.Type]

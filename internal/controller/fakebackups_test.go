@@ -11,10 +11,12 @@ import (
 
 // fakeBackups is the place of the backups, and who makes them.
 type fakeBackups struct {
-	made    []cluster.Backup
-	running *cluster.BackupProgress // one is being made until somebody says that it is whole
-	problem *cluster.BackupProblem  // of whatever has to do with the place
-	looked  cluster.Millis          // when it was last read; nodes go on telling what they saw then
+	made     []cluster.Backup
+	running  *cluster.BackupProgress    // one is being made until somebody says that it is whole
+	problem  *cluster.BackupProblem     // of whatever has to do with the place
+	looked   cluster.Millis             // when it was last read; nodes go on telling what they saw then
+	settings map[string]cluster.Backups // what backups record, by cluster ID
+	slow     int                        // number of searches that time out
 }
 
 // whole adds a backup to the place.
@@ -22,6 +24,7 @@ func (p *fakeBackups) whole(clusterID, name string) {
 	p.running = nil
 	p.made = append(p.made, cluster.Backup{
 		Name: name, ClusterID: clusterID, Taken: cluster.MillisOf(time.Now()), Keys: 1234, Bytes: 3 << 20, Stored: 1 << 20, Version: "simulated",
+		Identity: p.settings[clusterID].Identity,
 	})
 }
 
@@ -61,6 +64,11 @@ func (n *guardedNode) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus
 			p.looked = cluster.MillisOf(time.Now())
 		}
 		s.Problem, s.Running, s.Looked = p.problem, p.running, p.looked
+		for _, other := range p.sources() {
+			if other.Earlier = other.Identity == s.Settings.Identity; other.ClusterID != clusterID {
+				s.Others = append(s.Others, other)
+			}
+		}
 		for _, b := range p.made {
 			if b.ClusterID == clusterID {
 				s.Backups = append(s.Backups, b)
@@ -118,9 +126,21 @@ func (n *guardedNode) FindBackup(ctx context.Context, wish cluster.RestoreWish) 
 		if p.problem != nil {
 			return p.problem
 		}
+		if p.slow > 0 {
+			p.slow--
+			return context.DeadlineExceeded
+		}
+		sources := slices.DeleteFunc(p.sources(), func(s cluster.BackupSource) bool { return wish.Cluster != "" && !s.Matches(wish.Cluster) })
+		switch {
+		case len(sources) == 0 && wish.IfExists:
+			found.None = true
+			return nil
+		case len(sources) > 1:
+			return &cluster.BackupProblem{Reason: cluster.BackupAmbiguous, Message: "there are several"}
+		}
 		for _, b := range p.made {
-			if wish.Backup == "" || wish.Backup == b.Name {
-				found.Backup = b
+			if len(sources) == 1 && b.ClusterID == sources[0].ClusterID && (wish.Backup == "" || wish.Backup == b.Name) {
+				found.Backup, found.Spec = b, p.settings[b.ClusterID].Spec
 				found.Restore = cluster.Restore{Place: wish.Place, Backup: b.ClusterID + "/" + b.Name}
 			}
 		}
@@ -129,4 +149,23 @@ func (n *guardedNode) FindBackup(ctx context.Context, wish cluster.RestoreWish) 
 		}
 		return nil
 	})
+}
+
+// ListLocation implements cluster.BackupLister.
+func (n *guardedNode) ListLocation(ctx context.Context, _ cluster.ListLocation) (*cluster.BackupLocation, error) {
+	location := &cluster.BackupLocation{}
+	return location, n.visit(ctx, func(p *fakeBackups, _ string) error {
+		location.Clusters = p.sources()
+		return nil
+	})
+}
+
+// sources are the clusters that have backups, the most recent first.
+func (p *fakeBackups) sources() (out []cluster.BackupSource) {
+	for _, b := range slices.Backward(p.made) {
+		if !slices.ContainsFunc(out, func(s cluster.BackupSource) bool { return s.ClusterID == b.ClusterID }) {
+			out = append(out, cluster.BackupSource{ClusterID: b.ClusterID, Identity: b.Identity, Newest: b, Backups: 1})
+		}
+	}
+	return out
 }

@@ -45,11 +45,12 @@ type fakeKube struct {
 	mostStopped   int             // most pods that were not ready at a time, since watchReady
 	watching      bool
 
-	nodesMu sync.Mutex                // guards all below
-	nodes   map[string]corev1.PodSpec // of the pods that run
-	users   *access.Users             // that the nodes know
-	maps    map[string]cluster.Settings
-	backups fakeBackups
+	nodesMu     sync.Mutex                // guards all below
+	nodes       map[string]corev1.PodSpec // of the pods that run
+	users       *access.Users             // that the nodes know
+	maps        map[string]cluster.Settings
+	backups     fakeBackups
+	batchFormat int // that the nodes report at least
 }
 
 // zones are those of the Kubernetes nodes worker-0, worker-1 and worker-2.

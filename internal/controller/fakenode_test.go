@@ -77,7 +77,7 @@ func (n *guardedNode) Status(ctx context.Context) (*cluster.NodeStatus, error) {
 	n.kube.inside(func(k *fakeKube) {
 		s.UsersRevision = k.users.Revision()
 		if spec := k.nodes[n.pod]; len(spec.Containers) > 0 && spec.Containers[0].Image != oldImage {
-			s.BackupFormat = 1
+			s.BackupFormat, s.BatchFormat = 1, max(s.BatchFormat, k.batchFormat)
 		}
 	})
 	return s, nil

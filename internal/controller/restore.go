@@ -3,12 +3,10 @@ package controller
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -28,36 +26,17 @@ import (
 //	an earlier map   it is that of a deleted KVCluster of this name, whose volumes are still
 //	                 there. If that did not begin with the same backup, no pod starts before
 //	                 somebody decides which data is wanted
-
-// findAgain is how long after a failure the backup is looked for again.
-const findAgain = 30 * time.Second
-
-// sought is the search for the backup that a cluster is to begin with.
-type sought struct {
-	wish  cluster.RestoreWish
-	found *cluster.FoundBackup
-	why   coordinator.Blocked // there is none yet
-	at    time.Time
-}
-
-// restoreWish translates spec.restore.
-func restoreWish(spec *v1alpha1.RestoreSpec) cluster.RestoreWish {
-	wish := cluster.RestoreWish{
-		Place:  placeOf(&spec.BackupPlace, v1alpha1.BackupEncryptionSpec{}, objects.RestoreURL),
-		Backup: spec.Backup, ShiftExpiry: spec.Expiry == v1alpha1.ExpiryShift,
-	}
-	if spec.Time != nil {
-		wish.At = cluster.MillisOf(spec.Time.Time)
-	}
-	return wish
-}
+//
+// With ifNoBackup: StartEmpty the cluster starts empty if a node has read the location and found no backup, and
+// an earlier map is simply used: retained volumes are newer than their backups.
 
 // decideRestore returns what the first map should say of a restore. blocked says why there must be
 // no first map yet; nil if there may be one.
 func (r *Reconciler) decideRestore(ctx context.Context, s *scope, one *plane, record *coordinator.Record) (restore *cluster.Restore, blocked *coordinator.Blocked) {
 	spec := s.kvc.Spec.Restore
 	if m := record.Map; m != nil {
-		if spec != nil && s.before.ClusterID == "" && one.store.inherited() && !begunWith(m, restoreWish(spec)) {
+		if spec != nil && spec.IfNoBackup != v1alpha1.IfNoBackupStartEmpty && s.before.ClusterID == "" && one.store.inherited() &&
+			!begunWith(m, restoreWish(s.kvc)) {
 			s.undecided = true
 			return nil, &coordinator.Blocked{Reason: reasonDataFound, Message: fmt.Sprintf(
 				"an earlier KVCluster %s left its data, which a restore does not replace. To go on with that data, remove spec.restore. To restore, choose another name, or set storage.whenDeleted to Delete without backup.final, delete this KVCluster and make it again: that deletes the old data",
@@ -80,51 +59,37 @@ func (r *Reconciler) decideRestore(ctx context.Context, s *scope, one *plane, re
 	if old := s.withoutBackups(); old != "" {
 		return nil, &coordinator.Blocked{Reason: reasonImageTooOld, Message: fmt.Sprintf("image %s cannot begin with a backup: name a newer one in spec.image", old)}
 	}
-	wish := restoreWish(spec)
+	wish := restoreWish(s.kvc)
+	for _, name := range s.podNames() {
+		if node, ok := s.heard[name]; ok && !honors(node, wish) {
+			return nil, &coordinator.Blocked{Reason: reasonImageTooOld, Message: fmt.Sprintf(
+				"image %s ignores spec.restore.cluster and ifNoBackup: name a newer one in spec.image", s.podNamed(name).Spec.Containers[0].Image)}
+		}
+	}
 	if last := one.sought; last == nil || last.wish != wish || last.found == nil && r.Clock().Sub(last.at) >= findAgain {
 		one.sought = r.find(ctx, s, one, wish)
 	}
-	if one.sought.found == nil {
+	found := one.sought.found
+	switch {
+	case found == nil:
 		return nil, &one.sought.why
+	case found.None:
+		return nil, nil
 	}
-	return &one.sought.found.Restore, nil
+	if blocked := r.restoreSettings(ctx, s, found); blocked != nil {
+		return nil, blocked
+	}
+	return &found.Restore, nil
 }
 
 // begunWith tells whether a cluster began with what a wish asks for.
 func begunWith(m *cluster.Map, wish cluster.RestoreWish) bool {
 	began := m.Restore
+	// The map does not have the source's name, so a selection by name cannot be confirmed.
 	return began != nil && began.Place.URL == wish.Place.URL &&
+		(wish.Cluster == "" || strings.HasPrefix(began.Backup, wish.Cluster+"/")) &&
 		(wish.Backup == "" || wish.Backup == began.Backup || strings.HasSuffix(began.Backup, "/"+wish.Backup)) &&
 		(wish.At == 0 || began.Until == 0 || wish.At == began.Until)
-}
-
-// find has one of the empty nodes look for the backup.
-func (r *Reconciler) find(ctx context.Context, s *scope, one *plane, wish cluster.RestoreWish) *sought {
-	out := &sought{wish: wish, at: r.Clock()}
-	way := &door{dial: one.dial}
-	for _, seat := range s.seats {
-		if seat.PeerAddress != "" {
-			way.seats = append(way.seats, seat)
-		}
-	}
-	found, err := ask(ctx, r, s.kvc.Namespace, way.toBucket(), false, func(ctx context.Context, n cluster.BackupAdmin) (*cluster.FoundBackup, error) {
-		return n.FindBackup(ctx, wish)
-	})
-	if err == nil {
-		out.found = found
-		r.event(s, corev1.EventTypeNormal, "RestoreBegins", "Restore", "the cluster begins with backup %s: %s (%s), as they were at %s",
-			found.Restore.Backup, units.Plural(found.Backup.Keys, "key"), units.Bytes(found.Backup.Bytes), clockTime(cmp.Or(found.Restore.Until, found.Backup.Taken)))
-		return out
-	}
-	problem, known := errors.AsType[*cluster.BackupProblem](err)
-	switch {
-	case known:
-		out.why = coordinator.Blocked{Reason: coordinator.Reason(problem.Reason), Message: problem.Message}
-	default:
-		out.at = out.at.Add(2*time.Second - findAgain) // the nodes are about to start
-		out.why = coordinator.Blocked{Reason: coordinator.ReasonWaitingForNodes, Message: "the backup is looked for when a node answers: " + err.Error()}
-	}
-	return out
 }
 
 // restorePlace is what pods need for what the cluster begins with, until it has begun.
@@ -194,15 +159,27 @@ func (s *scope) watchRestore(one *plane, m *cluster.Map, now time.Time) {
 
 // restoreStatus is what the status says of it; nil for a cluster that began empty.
 func (s *scope) restoreStatus(one *plane, now time.Time) *v1alpha1.RestoreStatus {
+	var search sought
+	if one != nil && one.sought != nil {
+		search = *one.sought
+	}
 	if s.mapRestore == nil {
-		return s.before.Restore
+		switch before := s.before.Restore; {
+		case before != nil && before.Backup != "": // this pass has not seen the map
+			return before
+		case s.kvc.Spec.Restore == nil || len(search.candidates) == 0:
+			return nil
+		}
+		return &v1alpha1.RestoreStatus{Candidates: search.candidates}
 	}
 	out := &v1alpha1.RestoreStatus{Backup: s.mapRestore.Backup, Time: apiTime(s.mapRestore.Until), Percent: 100}
-	if before := s.before.Restore; before != nil && out.Time == nil {
-		out.Time = before.Time
-	}
-	if one.sought != nil && one.sought.found != nil && out.Time == nil {
-		out.Time = apiTime(one.sought.found.Backup.Taken)
+	if before := s.before.Restore; before != nil && before.Backup != "" {
+		out.Time, out.Cluster, out.ChangedSettings = cmp.Or(out.Time, before.Time), before.Cluster, before.ChangedSettings
+	} else if found := search.found; found != nil {
+		out.Time, out.Cluster = cmp.Or(out.Time, apiTime(found.Backup.Taken)), found.Backup.Identity.String()
+		if recorded := objects.ReadSettings(found.Spec); recorded != nil {
+			out.ChangedSettings = objects.ChangedSettings(recorded, &s.kvc.Spec)
+		}
 	}
 	if p := s.restoring; p != nil {
 		out.Percent = int32(p.percent)

@@ -86,6 +86,7 @@ func (r *Reconciler) makeStatus(s *scope) v1alpha1.KVClusterStatus {
 	} else if s.backups != nil && s.backups.status != nil && s.backups.status.Looked > 0 {
 		next.Backup = backupStatus(s.backups.status)
 	}
+	s.reportEarlierBackups(&next.Conditions, now)
 	next.Restore = s.restoreStatus(r.planes.get(s.key()), now.Time)
 	if p := s.plane; p != nil {
 		next.ClusterID = cmp.Or(p.ClusterID, next.ClusterID)

@@ -30,6 +30,9 @@ func (e *exam) backups() {
 	if p := s.Problem; p != nil {
 		e.problem(e.about(string(p.Reason)), "%s: %s; %s", p.Reason, p.Message, until)
 	}
+	if warning := s.EarlierBackups(); warning != "" && !e.o.IgnoresEarlierBackups {
+		e.problem(e.about("EarlierBackupsFound"), "%s", warning)
+	}
 	e.ages()
 	for _, b := range s.Backups {
 		if b.Damage != "" {

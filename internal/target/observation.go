@@ -31,6 +31,8 @@ type Observation struct {
 	Users *cluster.UsersStatus
 	// Backups are those of the cluster; nil while nobody had a reason to look, or nobody told.
 	Backups *cluster.BackupsStatus
+	// IgnoresEarlierBackups: the warning about backups of a predecessor was dismissed.
+	IgnoresEarlierBackups bool
 
 	// What the coordinator says.
 

@@ -60,7 +60,9 @@ spec:
         description: |-
           KVBackup is a backup of a KVCluster in the same namespace. Whoever makes a KVBackup asks for a
           backup now. Those that are made otherwise get a KVBackup by themselves. Deleting a KVBackup
-          deletes the backup; deleting the KVCluster or the namespace does not.
+          deletes the backup, unless the deletion includes the newest one or leaves fewer than
+          spec.backup.keep.atLeast; the annotation ringkv.dev/delete-backup: "true" overrides that.
+          Deleting the KVCluster or the namespace deletes no backup.
         properties:
           apiVersion:
             description: |-

@@ -308,10 +308,6 @@ spec:
                 - Spread
                 - Whole
                 type: string
-                x-kubernetes-validations:
-                - message: 'databases cannot be changed after the cluster was created:
-                    make a new KVCluster with it, and take the data over with spec.restore'
-                  rule: self == oldSelf
               failover:
                 default: {}
                 description: What to do when a partition has lost a majority of its
@@ -2065,6 +2061,13 @@ spec:
                       CLUSTERID/NAME. If not set, it is the newest.
                     maxLength: 128
                     type: string
+                  cluster:
+                    description: |-
+                      Cluster whose backups are restored: NAME or NAMESPACE/NAME of its KVCluster, or its cluster
+                      ID. Required if the location has backups of several clusters; status.restore.candidates then
+                      lists them. With ifNoBackup: StartEmpty the default is this KVCluster's namespace and name.
+                    maxLength: 128
+                    type: string
                   endpoint:
                     description: Address of the store, such as https://s3.example.com.
                       If not set, it is that of Amazon S3.
@@ -2083,6 +2086,17 @@ spec:
                     enum:
                     - Keep
                     - Shift
+                    type: string
+                  ifNoBackup:
+                    description: |-
+                      What happens if the location has no backup of that cluster.
+                      Wait (the default): the cluster does not start, and the condition Degraded says why.
+                      StartEmpty: it starts empty, so that one manifest serves for the first installation and for
+                      recovery. It still waits if the location cannot be read. Retained volumes take precedence
+                      over backups. This is the only form of spec.restore that can be added to a running cluster.
+                    enum:
+                    - Wait
+                    - StartEmpty
                     type: string
                   region:
                     description: Region of the bucket, if the store has regions and
@@ -2122,6 +2136,10 @@ spec:
                 - url
                 type: object
                 x-kubernetes-validations:
+                - message: 'ifNoBackup: StartEmpty restores the newest state, if there
+                    is one: remove it, or remove backup and time'
+                  rule: '!has(self.ifNoBackup) || self.ifNoBackup != ''StartEmpty''
+                    || (!has(self.backup) && !has(self.time))'
                 - message: url must be s3://BUCKET or s3://BUCKET/FOLDER, or file:///FOLDER
                     for a folder on the volume that volumeClaimName names
                   rule: self.url.matches('^(s3://[a-z0-9][-a-z0-9.]{1,61}[a-z0-9](/[^?#]*)?|file:///[^?#]*)$')
@@ -2628,6 +2646,53 @@ spec:
                   backup:
                     description: The backup, as CLUSTERID/NAME.
                     type: string
+                  candidates:
+                    description: |-
+                      Clusters that have backups in the location, the most recent first, while the restore waits
+                      because spec.restore selects none of them or several.
+                    items:
+                      description: BackupSource is a cluster that has backups in a
+                        location.
+                      properties:
+                        backups:
+                          description: Number of complete backups.
+                          format: int32
+                          type: integer
+                        clusterID:
+                          description: ID of the cluster, for spec.restore.cluster.
+                          type: string
+                        keys:
+                          description: Number of keys in the newest backup.
+                          format: int64
+                          type: integer
+                        name:
+                          description: NAMESPACE/NAME of its KVCluster. Backups of
+                            earlier releases do not record it.
+                          type: string
+                        restorableUntil:
+                          description: Latest time that can be restored.
+                          format: date-time
+                          type: string
+                        restoredFrom:
+                          description: ID of the cluster that this one was restored
+                            from.
+                          type: string
+                      required:
+                      - clusterID
+                      type: object
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  changedSettings:
+                    description: Fields of the spec that differed from that KVCluster's
+                      when the restore began.
+                    items:
+                      type: string
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  cluster:
+                    description: NAMESPACE/NAME of the KVCluster that made the backup,
+                      if the backup records it.
+                    type: string
                   eta:
                     description: When the nodes will have all of it if they continue
                       at the present speed.
@@ -2675,7 +2740,14 @@ spec:
         - message: 'a cluster that has started cannot be restored in place: make another
             KVCluster with spec.restore, and have clients use that one'
           rule: '!has(oldSelf.status) || !has(oldSelf.status.clusterID) || !has(self.spec.restore)
-            || (has(oldSelf.spec.restore) && self.spec.restore == oldSelf.spec.restore)'
+            || (has(self.spec.restore.ifNoBackup) && self.spec.restore.ifNoBackup
+            == ''StartEmpty'') || (has(oldSelf.spec.restore) && self.spec.restore
+            == oldSelf.spec.restore)'
+        - fieldPath: .spec.databases
+          message: 'databases cannot be changed after the cluster was created: make
+            a new KVCluster with it, and take the data over with spec.restore'
+          rule: self.spec.databases == oldSelf.spec.databases || (has(oldSelf.spec.restore)
+            && (!has(oldSelf.status) || !has(oldSelf.status.clusterID)))
     served: true
     storage: true
     subresources:

@@ -15,6 +15,9 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
+// AnnotationIgnoreEarlierBackups set to "true" on a KVCluster removes the condition EarlierBackups.
+const AnnotationIgnoreEarlierBackups = "ringkv.dev/ignore-earlier-backups"
+
 // Place is what pods have mounted to reach the place of backups. It is empty if they need
 // nothing: the bucket knows them by their identity.
 type Place struct {

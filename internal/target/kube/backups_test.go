@@ -105,6 +105,7 @@ func TestANewClusterIsMadeOfABackup(t *testing.T) {
 	seen := targettest.Observe(3, 16, 3)
 	kvc, record := demo(seen)
 	kvc.Spec.Stopped = true
+	kvc.Spec.Backup = &v1alpha1.BackupSpec{BackupPlace: v1alpha1.BackupPlace{URL: "s3://acme/shop"}}
 	_, c, _ := open(t, seen, "demo", kvc, record)
 	k, err := New(t.Context(), c, nil, "shop", "shop-b")
 	require.NoError(t, err)
@@ -123,7 +124,15 @@ func TestANewClusterIsMadeOfABackup(t *testing.T) {
 	require.Equal(t, "20Gi", made.Spec.Storage.Size.String())
 	require.True(t, made.Spec.Restore.Time.Time.Equal(at))
 	require.Equal(t, v1alpha1.ExpiryShift, made.Spec.Restore.Expiry)
-	require.Equal(t, made.Spec.Restore.BackupPlace, made.Spec.Backup.BackupPlace, "it is backed up again")
+	require.Nil(t, made.Spec.Backup, "a trial makes no backups")
+	require.Empty(t, made.Annotations, "it has the settings of demo, not those of the backup")
+
+	told, err := k.Manifest(t.Context(), target.Restore{RestoreWish: wish.RestoreWish, Nodes: 5, MakeBackups: new(true)})
+	require.NoError(t, err)
+	spec, settings := told.(*v1alpha1.KVCluster).Spec, told.(*v1alpha1.KVCluster).Annotations[objects.AnnotationRestoreSettings]
+	require.Equal(t, spec.Restore.BackupPlace, spec.Backup.BackupPlace, "it is backed up again")
+	require.Subset(t, strings.Split(settings, ","), []string{"backup", "resources", "storage.size"})
+	require.NotContains(t, strings.Split(settings, ","), "nodes")
 
 	again, err := k.Manifest(t.Context(), wish)
 	require.NoError(t, err)

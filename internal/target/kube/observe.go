@@ -98,6 +98,7 @@ func describe(kvc *v1alpha1.KVCluster) *target.Observation {
 			BytesDone: uint64(s.Rebalance.BytesDone), BytesTotal: uint64(s.Rebalance.BytesTotal),
 		},
 	}
+	o.IgnoresEarlierBackups = kvc.Annotations[objects.AnnotationIgnoreEarlierBackups] == "true"
 	current := s.ObservedGeneration == kvc.Generation
 	o.Settled = current && is(v1alpha1.ConditionRebalanced) && !is(v1alpha1.ConditionProgressing) && s.Nodes == kvc.Spec.Nodes
 	if s.Rebalance.ETA != nil {

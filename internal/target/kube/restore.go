@@ -3,15 +3,20 @@ package kube
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/target"
 )
 
@@ -32,10 +37,18 @@ func (k *Cluster) Manifest(ctx context.Context, r target.Restore) (any, error) {
 		}
 		kvc.Spec = other.Spec
 		kvc.Spec.Stopped = false
+	} else {
+		given := map[string]bool{
+			objects.SettingNodes: r.Nodes != 0, objects.SettingStorage: r.Storage != "", objects.SettingBackup: !ptr.Deref(r.MakeBackups, true),
+		}
+		names := slices.DeleteFunc(objects.RestorableSettings(), func(name string) bool { return given[name] })
+		kvc.Annotations = map[string]string{objects.AnnotationRestoreSettings: strings.Join(names, ",")}
 	}
 	place := v1alpha1.BackupPlace{URL: r.Place.URL, Endpoint: r.Place.Endpoint, Region: r.Place.Region, SecretName: r.Secret, VolumeClaimName: r.Claim}
-	kvc.Spec.Restore = &v1alpha1.RestoreSpec{BackupPlace: place, Backup: r.Backup}
-	if kvc.Spec.Backup == nil { // who was glad of a backup today may be so again
+	kvc.Spec.Restore = &v1alpha1.RestoreSpec{BackupPlace: place, Cluster: r.Cluster, Backup: r.Backup}
+	if !ptr.Deref(r.MakeBackups, false) {
+		kvc.Spec.Backup = nil // the backups of a trial would compete with those of the original
+	} else if kvc.Spec.Backup == nil {
 		kvc.Spec.Backup = &v1alpha1.BackupSpec{BackupPlace: place, Encryption: v1alpha1.BackupEncryptionSpec{KMSKey: r.Place.KMSKey}}
 	}
 	if r.At != 0 {
@@ -73,4 +86,24 @@ func (k *Cluster) Make(ctx context.Context, manifest any) error {
 		return fmt.Errorf("%w: %w", target.ErrRefused, err)
 	}
 	return err
+}
+
+// Restored implements target.Restorer.
+func (k *Cluster) Restored(ctx context.Context) (*target.Restored, error) {
+	kvc, err := k.get(ctx)
+	if err != nil {
+		return nil, err
+	}
+	status := ptr.Deref(kvc.Status.Restore, v1alpha1.RestoreStatus{})
+	out := &target.Restored{
+		Backup: status.Backup, Cluster: status.Cluster, ChangedSettings: status.ChangedSettings, MakesBackups: kvc.Spec.Backup != nil,
+	}
+	for _, c := range status.Candidates {
+		source := cluster.BackupSource{
+			ClusterID: c.ClusterID, Identity: cluster.Identity{Name: c.Name}, RestoredFrom: c.RestoredFrom,
+			Newest: cluster.Backup{Keys: uint64(c.Keys), Taken: cluster.MillisOf(ptr.Deref(c.RestorableUntil, metav1.Time{}).Time)},
+		}
+		out.Candidates = append(out.Candidates, source.String())
+	}
+	return out, nil
 }

@@ -1,0 +1,113 @@
+package objects
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/ringkv/ringkv/api/v1alpha1"
+)
+
+const (
+	// AnnotationRestoreSettings on a KVCluster with spec.restore lists, separated by commas, the fields of the spec that the operator
+	// replaces with those recorded in the backup. See RestorableSettings.
+	AnnotationRestoreSettings = "ringkv.dev/restore-settings"
+	// AnnotationSettingsRestored names the backup whose settings were copied. They are copied only once.
+	AnnotationSettingsRestored = "ringkv.dev/settings-restored"
+)
+
+// The names of the restorable settings that `kubectl kv restore` has flags for.
+const (
+	SettingNodes   = "nodes"
+	SettingStorage = "storage.size"
+	SettingBackup  = "backup"
+)
+
+type spec = v1alpha1.KVClusterSpec
+
+// restorable copies one setting each. Left out is whatever names other objects, which may be gone, and whatever decides what code
+// runs, with which rights, and who can reach it: the right to write to a bucket must not grant that.
+var restorable = map[string]func(to, from *spec){
+	SettingNodes:        func(to, from *spec) { to.Nodes = from.Nodes },
+	"replicationFactor": func(to, from *spec) { to.ReplicationFactor = from.ReplicationFactor },
+	"partitions":        func(to, from *spec) { to.Partitions = from.Partitions },
+	"databases":         func(to, from *spec) { to.Databases = from.Databases },
+	"virtualNodes":      func(to, from *spec) { to.VirtualNodes = from.VirtualNodes },
+	"reads":             func(to, from *spec) { to.Reads = from.Reads },
+	"sync":              func(to, from *spec) { to.Sync = from.Sync },
+	"compaction":        func(to, from *spec) { to.Compaction = from.Compaction },
+	"failover":          func(to, from *spec) { to.Failover = from.Failover },
+	"rebalance":         func(to, from *spec) { to.Rebalance = from.Rebalance },
+	"resources": func(to, from *spec) {
+		to.Resources.Requests, to.Resources.Limits = from.Resources.Requests, from.Resources.Limits
+	},
+	SettingStorage: func(to, from *spec) {
+		if from.Storage.Size.Cmp(to.Storage.Size) > 0 {
+			to.Storage.Size = from.Storage.Size
+		}
+	},
+	SettingBackup: func(to, from *spec) { // the policy, not the location
+		if to.Backup != nil && from.Backup != nil {
+			from.Backup.BackupPlace = to.Backup.BackupPlace
+			from.Backup.Encryption = cmp.Or(to.Backup.Encryption, from.Backup.Encryption)
+			to.Backup = from.Backup
+		}
+	},
+}
+
+// RestorableSettings are the fields that AnnotationRestoreSettings can name, sorted.
+func RestorableSettings() []string { return slices.Sorted(maps.Keys(restorable)) }
+
+// RestoreSettings copies the named settings.
+func RestoreSettings(to, from *v1alpha1.KVClusterSpec, names []string) error {
+	from = from.DeepCopy()
+	for _, name := range names {
+		take, ok := restorable[name]
+		if !ok {
+			return fmt.Errorf("%q is not one of %v", name, RestorableSettings())
+		}
+		take(to, from)
+	}
+	to.ReplicationFactor = min(to.ReplicationFactor, to.Nodes)
+	return nil
+}
+
+// longestSettings bounds the recorded spec, which travels in the cluster map.
+const longestSettings = 32 << 10
+
+// RecordedSettings is the spec as backups record it; empty if it is too large.
+func RecordedSettings(s *v1alpha1.KVClusterSpec) string {
+	b, err := json.Marshal(withoutState(s))
+	if err != nil || len(b) > longestSettings {
+		return ""
+	}
+	return string(b)
+}
+
+// ReadSettings is the inverse of RecordedSettings. It returns nil for backups that record no KVCluster spec.
+func ReadSettings(recorded string) *v1alpha1.KVClusterSpec {
+	s := &v1alpha1.KVClusterSpec{}
+	if err := json.Unmarshal([]byte(recorded), s); err != nil || s.Nodes == 0 {
+		return nil
+	}
+	return s
+}
+
+// ChangedSettings lists the top-level fields in which two specs differ, sorted.
+func ChangedSettings(a, b *v1alpha1.KVClusterSpec) []string {
+	left, right := *convert[map[string]json.RawMessage](withoutState(a)), *convert[map[string]json.RawMessage](withoutState(b))
+	all := maps.Clone(left)
+	maps.Copy(all, right)
+	maps.DeleteFunc(all, func(name string, _ json.RawMessage) bool { return bytes.Equal(left[name], right[name]) })
+	return slices.Sorted(maps.Keys(all))
+}
+
+// withoutState leaves out the fields that are requests rather than settings.
+func withoutState(s *spec) *spec {
+	out := *s
+	out.Restore, out.Stopped, out.Rebalance.Paused = nil, false, false
+	return &out
+}
