@@ -130,6 +130,6 @@ var _ = Describe("The record of a cluster", func() {
 		Expect(s.inherited()).To(BeFalse())
 		Expect(s.disown(ctx)).To(Succeed())
 		Expect(live(ctx).OwnerReferences).To(BeEmpty())
-		Expect(live(ctx).Data).To(Equal(cm.Data))
+		Expect(open().Load(ctx)).To(HaveField("Map.ClusterID", "c1"))
 	})
 })

@@ -101,6 +101,7 @@ var _ = Describe("The schema of a KVCluster", func() {
 		Entry("too many replicas", `{nodes: 9, replicationFactor: 8}`, "should be less than or equal to 7"),
 		Entry("partitions that are no power of two", `{partitions: 100}`, "Unsupported value: 100"),
 		Entry("too many partitions", `{partitions: 2048}`, "Unsupported value: 2048"),
+		Entry("a named backup that may be missing", `{restore: {url: "s3://acme", backup: night, ifNoBackup: StartEmpty}}`, "remove backup and time"),
 		Entry("databases in a way that there is not", `{databases: [0]}`, "databases"),
 		Entry("no virtual nodes", `{virtualNodes: 0}`, "should be greater than or equal to 1"),
 		Entry("an unknown read mode", `{reads: Dirty}`, "Unsupported value"),
