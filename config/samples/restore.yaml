@@ -10,3 +10,4 @@ spec:
   restore:
     url: s3://acme-backups/shop
     secretName: shop-bucket
+    # cluster: shop/shop   # required if the location has backups of several clusters

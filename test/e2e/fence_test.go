@@ -19,7 +19,7 @@ func fencing() {
 		}
 		var nodes corev1.NodeList
 		Expect(env.Client.List(ctx, &nodes)).To(Succeed())
-		allowed := []string{"-o lo", "-d 10.244.0.0/16", "-m conntrack --ctdir REPLY"}
+		allowed := []string{"-o lo", "-d 127.0.0.0/8", "-d 10.244.0.0/16", "-m conntrack --ctdir REPLY"}
 		for _, node := range nodes.Items {
 			for _, address := range node.Status.Addresses {
 				if address.Type == corev1.NodeInternalIP {
