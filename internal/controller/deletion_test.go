@@ -140,7 +140,7 @@ var _ = Describe("Deletion", func() {
 		kept("has not started")
 	})
 
-	It("of all KVBackups deletes no backup, and that of an old one does", func(ctx context.Context) {
+	It("of all KVBackups deletes no backup, but deleting an old one does", func(ctx context.Context) {
 		b.create(ctx, `{nodes: 1, replicationFactor: 1, backup: {url: "s3://acme/shop", keep: {atLeast: 1}}}`)
 		id := b.settles(ctx).Status.ClusterID
 		b.kube.place(func(p *fakeBackups) {

@@ -102,9 +102,10 @@ func ofCluster(i cluster.Identity) string {
 
 // candidates lists the clusters in a location. If that fails the status keeps its list: the condition names them, too.
 func (r *Reconciler) candidates(ctx context.Context, s *scope, way *door, place cluster.BackupPlace) (out []v1alpha1.BackupSource) {
-	location, err := ask(ctx, r, s.kvc.Namespace, way, false, func(ctx context.Context, n cluster.BackupLister) (*cluster.BackupLocation, error) {
+	list := func(ctx context.Context, n cluster.BackupLister) (*cluster.BackupLocation, error) {
 		return n.ListLocation(ctx, cluster.ListLocation{Place: place, ForRestore: true})
-	})
+	}
+	location, err := ask(ctx, r, s.kvc.Namespace, way, false, list)
 	if err != nil {
 		if s.before.Restore != nil {
 			return s.before.Restore.Candidates

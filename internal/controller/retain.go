@@ -120,7 +120,7 @@ func (r *Reconciler) shareOwnership(ctx context.Context, s *scope, o client.Obje
 	return nil
 }
 
-// preventPruning adds those of the annotations objects.NoPrune that an object lacks.
+// preventPruning adds any annotation of objects.NoPrune that an object lacks.
 func (r *Reconciler) preventPruning(ctx context.Context, o client.Object) error {
 	next, annotations := o.DeepCopyObject().(client.Object), objects.NoPrune()
 	maps.Copy(annotations, o.GetAnnotations())
