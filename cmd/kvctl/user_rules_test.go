@@ -29,7 +29,9 @@ func TestRulesThatLetAUserDisruptOthersGetAWarning(t *testing.T) {
 	server := new(closedServer)
 	require.Contains(t, runAsDefault(t, server, "user set joe ~cart:* +@read +@connection"), "joe may run CLIENT KILL, CLIENT PAUSE, CLIENT LIST,")
 	require.Contains(t, runAsDefault(t, server, "user set joe +@all"), "ACL SETUSER")
-	for _, rules := range []string{"+@connection -@admin", "+@all -@dangerous --color never", "+@admin", "+client|kill", "-- +@read -get", "-@all +@read -@slow +get"} {
+	for _, rules := range []string{
+		"+@connection -@admin", "+@all -@dangerous --color never", "+@admin", "+client|kill", "-- +@read -get", "-@all +@read -@slow +get",
+	} {
 		require.Empty(t, runAsDefault(t, server, "user set joe "+rules), rules)
 	}
 	require.Contains(t, server.said, []string{"ACL", "SETUSER", "joe", "+@all", "-@dangerous"})

@@ -7,7 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/types/scripts"
 )
 
-// EXEC runs the commands about keys first, and PUBLISH afterwards. The messages of a script would overtake those of a PUBLISH
+// EXEC runs the commands about keys first, and PUBLISH afterwards. A script's messages would overtake a PUBLISH
 // queued before it, so such a PUBLISH becomes a script with the same keys. At its own place in the queue it only counts subscribers.
 
 // publishBefore moves the messages of the queued PUBLISH commands ahead of a script that is about to be queued.

@@ -12,7 +12,7 @@ import (
 // A script may read keys that it has not declared. They are known only with its reply, and by then the tracker may already have
 // passed over a later change of one. So while such a script runs, each partition keeps the keys that changed recently.
 
-// maxRecentChanges bounds those of one partition. Beyond it, keys that running scripts read are invalidated at once.
+// maxRecentChanges bounds these keys for one partition. Beyond it, what running scripts read is invalidated at once.
 const maxRecentChanges = 8192
 
 var recentSeed = maphash.MakeSeed()
