@@ -49,7 +49,7 @@ type KVUserSpec struct {
 	Cluster string `json:"cluster"`
 
 	// What the user may do, in the words of Redis's ACL rules, such as
-	// "~cart:* +@read +@write +@connection". Passwords and words such as on and nopass
+	// "~cart:* +@read +@write +@connection -@dangerous". Passwords and words such as on and nopass
 	// have no place here. If not set, the user may do nothing.
 	// +kubebuilder:validation:MaxLength=16384
 	// +optional

@@ -79,7 +79,7 @@ spec:
               rules:
                 description: |-
                   What the user may do, in the words of Redis's ACL rules, such as
-                  "~cart:* +@read +@write +@connection". Passwords and words such as on and nopass
+                  "~cart:* +@read +@write +@connection -@dangerous". Passwords and words such as on and nopass
                   have no place here. If not set, the user may do nothing.
                 maxLength: 16384
                 type: string
