@@ -40,7 +40,8 @@ demo: build ## Run a local cluster through growth, a crash and shrinking, under 
 	bin/kvctl demo
 
 test: ## Run the unit, crash, property and envtest suites (the first run also builds an API server: +8 minutes)
-	@assets=$$(hack/envtest) && export KUBEBUILDER_ASSETS="$$assets" && go test -timeout 20m $$($(packages))
+	@assets=$$(hack/envtest) && export KUBEBUILDER_ASSETS="$$assets" RINGKV_SKIPPED="$$(mktemp)" && \
+	  trap 'sort "$$RINGKV_SKIPPED"; rm "$$RINGKV_SKIPPED"' EXIT && go test -timeout 20m $$($(packages))
 	go -C test/alerts test -count=1 .
 
 sim: ## Run new seeds of the cluster simulation for TIME, such as TIME=8h, or those from FIRST on; fails with a seed and a short schedule

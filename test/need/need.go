@@ -3,6 +3,7 @@
 package need
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -39,5 +40,22 @@ func Missing(t testing.TB, format string, args ...any) {
 	if ci := os.Getenv("CI"); ci != "" && ci != "false" && ci != "0" {
 		t.Fatalf("%s (CI is set, so the test is not skipped)", message)
 	}
+	if err := report("skipped " + t.Name() + ": " + message); err != nil {
+		t.Error(err)
+	}
 	t.Skip(message)
+}
+
+// report appends a line to the file that make test prints at its end, because go test shows skipped tests only with -v.
+func report(line string) error {
+	name := os.Getenv("RINGKV_SKIPPED")
+	if name == "" {
+		return nil
+	}
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintln(f, line)
+	return errors.Join(err, f.Close())
 }

@@ -2,6 +2,8 @@ package need
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"runtime"
 	"testing"
 
@@ -35,10 +37,15 @@ func outcome(t *testing.T, test func(testing.TB)) string {
 }
 
 func TestMissingSoftwareSkipsATestExceptInCI(t *testing.T) {
+	skipped := filepath.Join(t.TempDir(), "skipped")
+	t.Setenv("RINGKV_SKIPPED", skipped)
 	for ci, want := range map[string]string{"": "skipped", "false": "skipped", "true": "failed", "1": "failed"} {
 		t.Setenv("CI", ci)
 		require.Regexp(t, "^"+want+": .*package some-tools", outcome(t, func(t testing.TB) { Program(t, "no-such-program", "some-tools") }))
 		require.Regexp(t, "^"+want+": .*package python3-x", outcome(t, func(t testing.TB) { Python(t, "no_such_module", "python3-x") }))
 		require.Equal(t, "ran", outcome(t, func(t testing.TB) { Program(t, "go", "golang") }))
 	}
+	lines, err := os.ReadFile(skipped)
+	require.NoError(t, err)
+	require.Contains(t, string(lines), "skipped "+t.Name()+": no-such-program is not installed")
 }
