@@ -7,7 +7,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -39,12 +41,21 @@ type copyKey struct {
 
 const upgradePartitions = 4
 
-// startReleased starts a cluster of the build that people run.
-func startReleased(t *testing.T) *upgrade {
+// The commits of the releases, by the highest batch format that they know.
+const (
+	releaseOfFormat1 = "888013c73e2f98c918e18bd03956e3c1a47baa62"
+	releaseOfFormat4 = "6a91b5a2febed52f01bdeda8ae7734f3a2f748a4"
+)
+
+// startReleased starts a cluster of a released version.
+func startReleased(t *testing.T, commit string) *upgrade {
+	if nodes == nil {
+		t.Skip("needs real processes and some seconds")
+	}
 	dir := t.TempDir()
 	u := &upgrade{program: filepath.Join(dir, "kvnode"), copies: map[copyKey]string{}}
 	released := filepath.Join(dir, "released")
-	out, err := exec.Command("../../hack/previous", released).CombinedOutput()
+	out, err := exec.Command("../../hack/previous", released, commit).CombinedOutput()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 3 {
 		t.Skipf("%s", out)
 	}
@@ -154,6 +165,29 @@ func (u *upgrade) compare(ctx context.Context, t *testing.T, admins []*rpc.Clien
 	return together
 }
 
+// keepComparing compares the replicas until the returned function is called, which then waits until all have the same state.
+func (u *upgrade) keepComparing(t *testing.T) (stop func()) {
+	admins := make([]*rpc.Client, len(u.nodes))
+	for i, node := range u.nodes {
+		admins[i] = rpc.NewClient(node.Peer)
+		t.Cleanup(func() { admins[i].Close() })
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	var comparing sync.WaitGroup
+	comparing.Go(func() {
+		for ctx.Err() == nil {
+			u.compare(ctx, t, admins)
+			time.Sleep(50 * time.Millisecond) // writes wait while a node computes its hash
+		}
+	})
+	return func() {
+		cancel()
+		comparing.Wait()
+		require.Eventually(t, func() bool { return u.compare(t.Context(), t, admins) }, budget, 50*time.Millisecond)
+		require.Positive(t, u.equal)
+	}
+}
+
 // waitsForAll is how a command is refused that came after the released build: by that build, and by
 // this one beside it.
 var waitsForAll = regexp.MustCompile(`^\(error\) ERR (unknown command|'\w+' can be used when all nodes run a build that knows it)`)
@@ -161,10 +195,7 @@ var waitsForAll = regexp.MustCompile(`^\(error\) ERR (unknown command|'\w+' can 
 // TestARollingUpgradeUnderLoad: nobody has to wait or to know, copies are the same all the time, and
 // new commands are refused until the last node is upgraded.
 func TestARollingUpgradeUnderLoad(t *testing.T) {
-	if nodes == nil {
-		t.Skip("needs real processes and some seconds")
-	}
-	u := startReleased(t)
+	u := startReleased(t, releaseOfFormat1)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var all sync.WaitGroup
@@ -189,24 +220,12 @@ func TestARollingUpgradeUnderLoad(t *testing.T) {
 			})
 		})
 	}
-	admins := make([]*rpc.Client, len(u.nodes))
-	for i, node := range u.nodes {
-		admins[i] = rpc.NewClient(node.Peer)
-		defer admins[i].Close()
-	}
-	looked := make(chan struct{})
-	go func() {
-		defer close(looked)
-		for ctx.Err() == nil {
-			u.compare(ctx, t, admins)
-			time.Sleep(50 * time.Millisecond) // writes wait while a node looks
-		}
-	}()
+	stopComparing := u.keepComparing(t)
 	u.roll(t)
 	require.Eventually(t, func() bool { return taken.Load() > 100 }, budget, 10*time.Millisecond, "new commands are still refused")
 	stop()
 	all.Wait()
-	<-looked
+	stopComparing()
 
 	require.Zero(t, early.Load(), "a command was executed that a member does not know")
 	for i, c := range append(counters, newer...) {
@@ -222,6 +241,45 @@ func TestARollingUpgradeUnderLoad(t *testing.T) {
 			require.Regexp(t, waitsForAll, text)
 		}
 	}
-	require.Eventually(t, func() bool { return u.compare(t.Context(), t, admins) }, budget, 50*time.Millisecond)
-	require.Positive(t, u.equal)
+}
+
+// The release of format 4 miscompiles "x = a and b". Replicas must agree on its result before, during and after the upgrade.
+func TestARollingUpgradeChangesLuaOnAllReplicasAtOnce(t *testing.T) {
+	const script = `local x = 'stale' x = ARGV[2] and 'b' redis.call('SET', KEYS[2], tostring(x)) return redis.call('INCRBY', KEYS[1], ARGV[1])`
+	u := startReleased(t, releaseOfFormat4)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	var all sync.WaitGroup
+	var counters []*counter
+	var addresses []string
+	for _, node := range u.nodes {
+		addresses = append(addresses, node.RESP)
+	}
+	for i := range addresses {
+		key := "{" + strconv.Itoa(i) + "}"
+		c := &counter{command: []string{"EVAL", script, "2", key + "n", key + "x"}, read: []string{"GET", key + "n"}}
+		c.addresses = slices.Concat(addresses[i:], addresses[:i])
+		counters = append(counters, c)
+		all.Go(func() { c.run(ctx, func() {}) })
+	}
+	reader := &counter{}
+	reader.addresses = addresses
+	defer reader.leave("")
+	awaitResult := func(want string) {
+		require.Eventually(t, func() bool {
+			text, err := reader.do(ctx, [][]string{{"GET", "{0}x"}})
+			return err == nil && strings.Contains(text, want)
+		}, budget, 10*time.Millisecond)
+	}
+	awaitResult("stale")
+	stopComparing := u.keepComparing(t)
+	u.roll(t)
+	awaitResult(`"nil"`)
+	stop()
+	all.Wait()
+	stopComparing()
+	for _, c := range counters {
+		c.check(t)
+		require.Empty(t, c.refused)
+	}
 }

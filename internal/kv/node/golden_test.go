@@ -90,6 +90,17 @@ var goldenLaterReads = [][]string{
 	{"MGET", "{a}m", "{b}m", "{c}m", "{d}m"}, {"ringkv.scripts", "script", "exists", goldenDigest},
 }
 
+// goldenDialects is a script that batch format 4 miscompiles. Since generation 9 the log has it in both dialects.
+const goldenDialects = "local x = 'stale' x = ARGV[1] and 'b' return redis.call('SET', KEYS[1], tostring(x))"
+
+var goldenFormat5 = [][]string{
+	{"ringkv.run", "eval", "", "", "", goldenDialects, "1", "{x}legacy"},
+	{"ringkv.run", "eval/5", "", "", "", goldenDialects, "1", "{x}standard"},
+	{"ringkv.amongany", "LRANGE", "{l}small", "0", "-1"},
+}
+
+var goldenFormat5Reads = [][]string{{"MGET", "{x}legacy", "{x}standard"}}
+
 // many is a command with so many arguments for each of 600 elements, which need trees.
 func many(name, key string, arguments int) []string {
 	c := []string{name, key}
@@ -132,7 +143,7 @@ func goldenVolume(t *testing.T) []byte {
 			files, err := filepath.Glob(filepath.Join(s.dir, snapshotDir, "*.snap"))
 			return err == nil && len(files) == 4+round
 		}, patience, 20*time.Millisecond)
-		for _, w := range slices.Concat(goldenWrites, goldenTyped, goldenLater) {
+		for _, w := range slices.Concat(goldenWrites, goldenTyped, goldenLater, goldenFormat5) {
 			require.NotContains(t, s.doGolden(w), "-ERR", w)
 		}
 		once := []operations.Op{{Kind: operations.OpIncrement, Key: []byte("{e}once"), Delta: 1}}
@@ -143,7 +154,7 @@ func goldenVolume(t *testing.T) []byte {
 	}
 	require.Equal(t, "*2\r\n+OK\r\n:7\r\n", s.exec(s.watch("{e}transaction"), "SET {e}transaction 5", "INCRBY {e}transaction 2"))
 	s.call(operations.WriteArgs([]operations.Op{{Kind: operations.OpPut, Key: []byte("{e}api"), Value: []byte("put"), IfAbsent: true}}, true, nil))
-	reads := slices.Concat(goldenReads, goldenTypedReads, goldenLaterReads)
+	reads := slices.Concat(goldenReads, goldenTypedReads, goldenLaterReads, goldenFormat5Reads)
 	for i := range 400 {
 		reads = append(reads, []string{"GET", fmt.Sprintf("many-%d", i)})
 	}
