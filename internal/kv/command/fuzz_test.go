@@ -122,7 +122,7 @@ func TestTheTableIsSound(t *testing.T) {
 		require.NotEmpty(t, s.FullName)
 		require.NotZero(t, s.Arity, s.FullName)
 		require.Equal(t, s.Scope == command.Connection, s.Run == nil, "%s: connection commands are the server's", s.FullName)
-		require.Equal(t, s.Scope == command.Key || s.Scope == command.Keys || s.Name == "watch" || s.Name == "move" || s.Name == "migrate" || strings.HasPrefix(s.Name, "ringkv.swapdb"), s.HasKeys() || s.Scope == command.Key && s.Group == "scripting", "%s: keys", s.FullName)
+		require.Equal(t, s.Scope == command.Key || s.Scope == command.Keys || s.Name == "watch" || s.Name == "move" || s.Name == "migrate" || strings.HasPrefix(s.Name, "ringkv.swapdb"), s.HasKeys() || s.Scope == command.Key && (s.Group == "scripting" || s.Name == "ringkv.settings"), "%s: keys", s.FullName)
 		if s.Scope != command.Connection {
 			require.True(t, s.IsWrite() != (s.Flags&command.ReadOnly != 0), "%s writes or reads", s.FullName)
 		}
