@@ -25,8 +25,8 @@ func TestLimitsHoldUnderPressure(t *testing.T) {
 		t.Skip("takes long: run make limits")
 	}
 	// 1 GiB is the smallest volume that the manual allows. It is meant for 341 MiB of data.
-	memoryFirst := []podSize{{memory: 1024 * mebi}, {memory: 384 * mebi, disk: 1024 * mebi}, {memory: 256 * mebi}}
-	diskFirst := []podSize{{memory: 2048 * mebi}, {memory: 1280 * mebi}, {memory: 1536 * mebi, disk: 1024 * mebi}}
+	memoryFirst := []podSize{{1024 * mebi, 2048 * mebi}, {384 * mebi, 1024 * mebi}, {256 * mebi, 1536 * mebi}}
+	diskFirst := []podSize{{2048 * mebi, 2048 * mebi}, {1280 * mebi, 1536 * mebi}, {1536 * mebi, 1024 * mebi}}
 	shapes := []struct {
 		name       string
 		sizes      []podSize
@@ -42,10 +42,10 @@ func TestLimitsHoldUnderPressure(t *testing.T) {
 
 // pressurize goes through cycles from a refusal to steady load, with the steady load for d in all.
 func pressurize(t *testing.T, pods []*pod, d time.Duration) {
-	c := pressure.Cluster{MemoryLimit: pods[0].memoryLimit(), Problem: t.Errorf}
+	c := pressure.Cluster{MemoryLimit: pods[0].memoryLimit(), Volume: pods[0].disk, Problem: t.Errorf}
 	for _, p := range pods {
 		c.Addresses = append(c.Addresses, p.at.RESP)
-		c.MemoryLimit, c.Volume = min(c.MemoryLimit, p.memoryLimit()), max(c.Volume, p.disk) // one pod has a small volume
+		c.MemoryLimit, c.Volume = min(c.MemoryLimit, p.memoryLimit()), min(c.Volume, p.disk)
 	}
 	ctx, load := t.Context(), pressure.New(c)
 	after := func(phase string) {
@@ -66,9 +66,9 @@ func pressurize(t *testing.T, pods []*pod, d time.Duration) {
 		after("fill")
 		require.NoError(t, load.Shrink(ctx))
 		after("delete")
-		load.Hold(ctx, d/cycles/2, pressure.Overwrites)
+		load.Overwrite(ctx, d/cycles/2)
 		after("overwrites")
-		load.Hold(ctx, d/cycles/2, pressure.Overwrites, pressure.Expiry, pressure.LargeReplies)
+		load.Strain(ctx, d/cycles/2)
 		after("overwrites, expiry and large replies")
 		load.Overreach(ctx)
 		after("huge requests")

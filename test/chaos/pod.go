@@ -26,11 +26,8 @@ type pod struct {
 	volume string
 }
 
-// podSize is in bytes.
-type podSize struct {
-	memory int64
-	disk   int64 // 0: a directory on the machine's disk
-}
+// podSize is in bytes. The volume is a tmpfs, so the machine's disk does not slow the load down.
+type podSize struct{ memory, disk int64 }
 
 func (s podSize) memoryLimit() int64 { return s.memory / 4 * 3 }
 
@@ -40,10 +37,8 @@ func startPod(binary, dir string, at localcluster.Addresses, size podSize, died 
 	if err := os.MkdirAll(p.volume, 0o755); err != nil {
 		return nil, err
 	}
-	if size.disk > 0 {
-		if err := unix.Mount("tmpfs", p.volume, "tmpfs", 0, fmt.Sprint("size=", size.disk)); err != nil {
-			return nil, fmt.Errorf("mount %s: %w", p.volume, err)
-		}
+	if err := unix.Mount("tmpfs", p.volume, "tmpfs", 0, fmt.Sprint("size=", size.disk)); err != nil {
+		return nil, fmt.Errorf("mount %s: %w", p.volume, err)
 	}
 	port := func(at string) string { _, port, _ := net.SplitHostPort(at); return port }
 	p.name, p.logFile = filepath.Base(dir), filepath.Join(dir, "node.log")
@@ -81,9 +76,5 @@ func (p *pod) takePeak() (int64, error) {
 
 // remove kills the node and deletes its volume. Its log stays.
 func (p *pod) remove() error {
-	err := p.close(syscall.SIGKILL)
-	if p.disk > 0 {
-		err = errors.Join(err, unix.Unmount(p.volume, unix.MNT_DETACH))
-	}
-	return errors.Join(err, os.RemoveAll(p.volume))
+	return errors.Join(p.close(syscall.SIGKILL), unix.Unmount(p.volume, unix.MNT_DETACH))
 }

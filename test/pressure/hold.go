@@ -6,20 +6,20 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
-// Activity is a kind of client. None adds more than a few percent to the live data, so none may be refused.
-type Activity struct {
+// activity is a kind of client. None adds more than a few percent to the live data, so none may be refused.
+type activity struct {
 	name string
 	next func(l *Load, random *rand.Rand) [][]string
 }
 
-// The activities.
 var (
-	Overwrites   = Activity{"an overwrite", (*Load).overwrites}
-	Expiry       = Activity{"a write of an expiring key", (*Load).expiringWrites}
-	LargeReplies = Activity{"a read of 16 MB", func(l *Load, random *rand.Rand) [][]string { return l.reads(random, random.IntN(3), 160) }}
+	overwrites   = activity{"an overwrite", (*Load).overwrites}
+	expiry       = activity{"a write of an expiring key", (*Load).expiringWrites}
+	largeReplies = activity{"a read of 16 MB", func(l *Load, random *rand.Rand) [][]string { return l.reads(random, random.IntN(3), 160) }}
 )
 
 // overwrites vary the lengths a little, so that values cannot simply be replaced in place.
@@ -62,23 +62,32 @@ func (l *Load) reads(random *rand.Rand, way, n int) (commands [][]string) {
 	return commands
 }
 
-// Hold runs a client of each activity on each node for a time. Nothing may be refused.
-func (l *Load) Hold(ctx context.Context, d time.Duration, activities ...Activity) {
+// Overwrite overwrites keys for d. On a slow machine it goes on until it has left half as much garbage as there is data.
+func (l *Load) Overwrite(ctx context.Context, d time.Duration) { l.hold(ctx, d, l.live/2, overwrites) }
+
+// Strain adds expiring keys and large replies to the overwrites, for d.
+func (l *Load) Strain(ctx context.Context, d time.Duration) {
+	l.hold(ctx, d, 0, overwrites, expiry, largeReplies)
+}
+
+// hold runs a client of each activity on each node, for d and until so many bytes are written. Nothing may be refused.
+func (l *Load) hold(ctx context.Context, d time.Duration, bytes int64, activities ...activity) {
 	succeeded, transient := l.succeeded.Load(), l.transient.Load()
 	var all sync.WaitGroup
-	end := time.Now().Add(d)
+	end, enough := time.Now().Add(d), l.written.Load()+bytes
+	var stopped atomic.Bool // by a problem
 	for _, address := range l.cluster.Addresses {
 		for _, a := range activities {
 			all.Go(func() {
 				c, random := client{load: l, address: address}, rand.New(rand.NewPCG(rand.Uint64(), 0))
 				defer c.close()
-				for ctx.Err() == nil && time.Now().Before(end) {
+				for ctx.Err() == nil && !stopped.Load() && (time.Now().Before(end) || l.written.Load() < enough) {
 					r, ok := l.attempt(ctx, &c, a.name, a.next(l, random))
 					if r.refusal != "" {
 						l.problem(a.name+" was refused", r.refusal)
 					}
 					if !ok || r.refusal != "" {
-						return
+						stopped.Store(true)
 					}
 				}
 			})

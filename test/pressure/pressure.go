@@ -17,8 +17,7 @@ import (
 // Cluster is what the load has to know about the cluster.
 type Cluster struct {
 	Addresses []string // of the plain Redis ports
-	// MemoryLimit is the smallest --memory-limit, and Volume the size of the smallest volume, in bytes. Volume is 0 if
-	// all are large.
+	// MemoryLimit is the smallest --memory-limit, and Volume the size of the smallest volume, in bytes.
 	MemoryLimit, Volume int64
 	// Problem is told of every broken promise, on any goroutine.
 	Problem func(format string, args ...any)
@@ -94,12 +93,12 @@ func (l *Load) Fill(ctx context.Context) error {
 		}
 		switch {
 		case strings.HasPrefix(refusal, "OOM") && 100*l.live >= mayRefuseFrom*l.cluster.MemoryLimit,
-			strings.HasPrefix(refusal, "DISKFULL") && l.cluster.Volume > 0 && volumeFactor*l.live >= l.cluster.Volume:
+			strings.HasPrefix(refusal, "DISKFULL") && volumeFactor*l.live >= l.cluster.Volume:
 			return nil
 		case refusal != "":
 			l.problem("a new key was refused", refusal)
 			return nil
-		case 100*l.live > mustRefuseBy*l.cluster.MemoryLimit, l.cluster.Volume > 0 && l.live > l.cluster.Volume:
+		case 100*l.live > mustRefuseBy*l.cluster.MemoryLimit, l.live > l.cluster.Volume:
 			l.problem("writes are accepted beyond the limits of the smallest node", "no refusal")
 			return nil
 		}
@@ -111,10 +110,7 @@ const recoveryLimit = time.Minute
 
 // Shrink deletes keys until the data fits the manual's sizing rules. Deletes must work on a full cluster, and make room.
 func (l *Load) Shrink(ctx context.Context) error {
-	target := l.cluster.MemoryLimit * heldAt / 100
-	if l.cluster.Volume > 0 {
-		target = min(target, l.cluster.Volume/volumeFactor*95/100)
-	}
+	target := min(l.cluster.MemoryLimit*heldAt/100, l.cluster.Volume/volumeFactor*95/100)
 	for first := true; first || l.live > target; first = false {
 		var batch [][]string
 		for range batchKeys {
@@ -145,7 +141,9 @@ func (l *Load) spread(ctx context.Context, commands [][]string) (refusal string,
 	refusals, failures := make([]string, nodes), make([]error, nodes)
 	var all sync.WaitGroup
 	for i := range nodes {
-		all.Go(func() { refusals[i], failures[i] = l.insist(ctx, i, commands[i*len(commands)/nodes:(i+1)*len(commands)/nodes]) })
+		all.Go(func() {
+			refusals[i], failures[i] = l.insist(ctx, i, commands[i*len(commands)/nodes:(i+1)*len(commands)/nodes])
+		})
 	}
 	all.Wait()
 	return cmp.Or(refusals...), cmp.Or(failures...)
