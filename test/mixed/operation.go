@@ -154,7 +154,7 @@ func blocks(command []string) bool {
 	return len(command) > 0 && (command[0] == "BLPOP" || command[0] == "BLMOVE" || slices.Contains(command, "BLOCK"))
 }
 
-// settle records the reply. After any error but UNKNOWNRESULT and those of the model, the server promises that nothing happened.
+// settle records the reply. Any error but UNKNOWNRESULT and modelErrors promises that nothing happened.
 func (o *operation) settle(now time.Duration, r *respclient.Reply) {
 	o.answered, o.reply, o.outcome = now, render(r), history.Answered
 	for i := range r.Elements {

@@ -15,7 +15,7 @@ type Request struct {
 	awaited   []*operation // one element for each outstanding reply; nil for MULTI and QUEUED
 }
 
-// Send returns the bytes of the next pipeline, which the caller writes at once, or nil when there is none left.
+// Send returns the bytes of the next pipeline, which the caller writes at once, or nil after the last one.
 func (r *Request) Send(now time.Duration) (pipeline []byte) {
 	if len(r.pipelines) == 0 {
 		return nil

@@ -31,7 +31,7 @@ func (l *Load) overwrites(random *rand.Rand) (commands [][]string) {
 	return commands
 }
 
-// expiringWrites are those of a rate limiter or a cache: many small keys that nothing reads or deletes.
+// expiringWrites imitate a rate limiter or a cache: many small keys that nothing reads or deletes.
 func (l *Load) expiringWrites(*rand.Rand) (commands [][]string) {
 	for range 500 {
 		commands = append(commands, []string{"SET", "expiring" + strconv.FormatInt(l.expiring.Add(1), 10), padding[:200], "PX", "100"})
@@ -62,7 +62,7 @@ func (l *Load) reads(random *rand.Rand, way, n int) (commands [][]string) {
 	return commands
 }
 
-// Overwrite overwrites keys for d. On a slow machine it goes on until it has left half as much garbage as there is data.
+// Overwrite overwrites keys for d. On a slow machine it continues until it has left half as much garbage as there is data.
 func (l *Load) Overwrite(ctx context.Context, d time.Duration) { l.hold(ctx, d, l.live/2, overwrites) }
 
 // Strain adds expiring keys and large replies to the overwrites, for d.

@@ -29,7 +29,8 @@ func withMixed(c Config) Config {
 func TestMixedWorkloadIsStrictlySerializable(t *testing.T) {
 	var all mixed.Summary
 	for seed, partitions := range []int{1, 4, 4} {
-		c := Config{Seed: uint64(seed), Machines: 4, Partitions: partitions, Replicas: 3, Duration: 20 * time.Second, Mixed: true, Faults: []Fault{}}
+		c := Config{Seed: uint64(seed), Machines: 4, Partitions: partitions, Replicas: 3, Duration: 20 * time.Second}
+		c.Mixed, c.Faults = true, []Fault{}
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			r := Run(c)
 			all.Add(r.Mixed)
