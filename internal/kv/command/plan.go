@@ -197,6 +197,9 @@ func (p *Plan) IsIncomplete() bool {
 	return len(p.Missing)+len(p.Unlisted) > 0 || p.Inquiries.AreOpen()
 }
 
+// RunsHere reports whether Act executes the commands itself, on copies of their keys.
+func (p *Plan) RunsHere() bool { return p.gather }
+
 // IsDirect tells whether the last partition needs no lock: nothing has to be known before it decides.
 func (p *Plan) IsDirect() bool { return p.look == nil }
 

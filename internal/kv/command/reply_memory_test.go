@@ -116,3 +116,19 @@ func TestADecisionKeepsNoReplyWithGaps(t *testing.T) {
 		require.Empty(t, d.Reply)
 	}
 }
+
+func TestXREADIsMeasuredBeforeItIsBuilt(t *testing.T) {
+	st := storeAfter(t, "XADD x * f "+strings.Repeat("v", 1<<20))
+	c := callOfLine("XREAD STREAMS"+strings.Repeat(" x", 30)+strings.Repeat(" 0", 30), 2)
+	var account command.Account
+	account.Init(budget.New(0, nil), budget.Replies)
+	c.Charge(&account, true)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	new(command.Contexts).Read(c, st, 1, 0, 1, ring.Spread)
+	runtime.ReadMemStats(&after)
+	size, _, deferred := c.Deferred()
+	require.True(t, deferred)
+	require.Greater(t, size, int64(30<<20))
+	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(8<<20))
+}

@@ -146,6 +146,7 @@ func (n *Node) shipLog(ctx context.Context, m *cluster.Map) error {
 			led = append(led, upTo{s, now})
 		} else if s.Term != 0 {
 			led = append(led, upTo{s, 0})
+			quiet = false // the next round must try again to prove how far the log is complete
 		}
 	}
 	if err := a.ship(ctx, n, m.ClusterID, led); err != nil {

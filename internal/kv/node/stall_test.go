@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // A long command is imitated by holding the store lock, for longer than both the election timeout and the call timeout.
@@ -78,4 +80,24 @@ func TestAReadThatOutlastsTheLeaseIsAnswered(t *testing.T) {
 	c := command.NewCall(&slow, s.newCall("GET", "k").Args, 2)
 	require.Eventually(t, func() bool { return r.TryRead(c, s.node.clock.Monotonic()) }, patience, retryAfter)
 	require.Equal(t, "+OK\r\n", string(c.Out.Buf))
+}
+
+func TestALongCrossPartitionScriptDoesNotTimeOut(t *testing.T) {
+	t.Parallel()
+	s := startSpreading(t, 1, 4, 1)[0]
+	c := s.newCall(scriptArgs("ringkv.run", "redis.call('INCR', KEYS[1]) return redis.call('INCR', KEYS[2])", "a", "b")...)
+	// The first run of the script lasts until this mutex is unlocked.
+	var lend sync.Mutex
+	lend.Lock()
+	tx := &together{node: s.node, call: c, due: s.node.clock.Monotonic() + DefaultCallTimeout.Nanoseconds(), done: func() {}}
+	tx.plan, _ = s.node.view.Load().router.Plan(c, 1, 1, nil)
+	tx.plan.Library = func(*store.Store) {
+		lend.Lock()
+		defer lend.Unlock()
+	}
+	tx.scouted = true
+	tx.scout()
+	require.Eventually(t, func() bool { return s.node.stalls.elapsed() > DefaultCallTimeout.Nanoseconds() }, patience, retryAfter)
+	lend.Unlock()
+	require.Equal(t, ":1\r\n", string(c.Wait()))
 }

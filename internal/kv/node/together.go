@@ -156,13 +156,31 @@ func (t *together) scout() {
 				return
 			}
 		}
-		if t.plan.Act(); t.plan.IsIncomplete() {
-			t.scouted = t.isLate()
-			t.bring()
-			return
-		}
-		t.begin()
+		t.compute(func([]*command.Place) {
+			if t.plan.IsIncomplete() {
+				t.scouted = t.isLate()
+				t.bring()
+				return
+			}
+			t.begin()
+		})
 	})
+}
+
+// compute calls Plan.Act and passes the result on. Commands that run on this node, such as scripts, may take long. They must
+// not block the shard or peer connection that delivered the last reply, and their time does not count towards deadlines.
+func (t *together) compute(then func(doers []*command.Place)) {
+	n := t.node
+	if !t.plan.RunsHere() || n.opts.Driver != nil { // simulated time stands still meanwhile
+		then(t.plan.Act())
+		return
+	}
+	go func() {
+		watchdog := n.stalls.watch(nil)
+		doers := t.plan.Act()
+		watchdog.stop()
+		then(doers)
+	}()
 }
 
 // lacks tells whether a script needs keys that were not brought together. Then it begins again, with them.
@@ -259,8 +277,11 @@ func (t *together) again() {
 }
 
 // act does what is to be done, now that all is locked that has to be.
-func (t *together) act() {
-	switch doers := t.plan.Act(); {
+func (t *together) act() { t.compute(t.commit) }
+
+// commit has the partitions apply what was computed.
+func (t *together) commit(doers []*command.Place) {
+	switch {
 	case t.plan.IsIncomplete():
 		t.release(t.plan.Places)
 		t.lacks()

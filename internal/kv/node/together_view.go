@@ -36,8 +36,9 @@ func (t *together) viewed(replies [][]byte) {
 			return
 		}
 	}
-	t.plan.Act()
-	if !t.lacks() {
-		t.succeed()
-	}
+	t.compute(func([]*command.Place) {
+		if !t.lacks() {
+			t.succeed()
+		}
+	})
 }

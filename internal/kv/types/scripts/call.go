@@ -25,7 +25,8 @@ type run struct {
 	names    []byte  // room
 
 	limits      Limits
-	isOutOfRoom bool // it has added more than allowedGrowth, and is undone
+	published   int64 // bytes of its messages
+	isOutOfRoom bool  // it has added more than allowedGrowth, and is undone
 
 	needsServer bool // it has strayed by calling a command that describes the server
 }
@@ -248,8 +249,7 @@ func (x *run) answer(spec *command.Spec, args [][]byte, r *command.Reply) {
 			r.OK()
 		}
 	case "publish", "spublish":
-		x.c.Publish(command.Message{Channel: args[1], Text: args[2], Sharded: spec.Name == "spublish"})
-		r.Int(0)
+		x.publish(command.Message{Channel: args[1], Text: args[2], Sharded: spec.Name == "spublish"}, r)
 	default:
 		r.Error("ERR '" + spec.FullName + "' is about the server that a client talks to, which a script does not know")
 	}

@@ -97,3 +97,16 @@ func (x *run) execute(spec *command.Spec, args [][]byte, r *command.Reply) {
 		r.Error(fmt.Sprintf("ERR the reply would have more than the %d MiB of memory that a script may use: read less at once", most>>20))
 	}
 }
+
+// publish queues a message until the script has ended. In the Standard dialect, a script's messages must fit into half of its memory.
+func (x *run) publish(m command.Message, r *command.Reply) {
+	const overhead = 64 // bytes of a queued message beside its channel and text
+	size, most := int64(len(m.Channel)+len(m.Text)+overhead), x.limits.memoryBytes()/2
+	if x.dialect != lua.Legacy && x.published > 0 && x.published+size > most {
+		r.Error(fmt.Sprintf("ERR a script may publish %d MiB: publish less in one script", most>>20))
+		return
+	}
+	x.published += size
+	x.c.Publish(m)
+	r.Int(0)
+}

@@ -40,7 +40,7 @@ func xRead(c *command.Context, args [][]byte, r *command.Reply) {
 
 // readAfter adds what streams have after an ID each. Keys that hold something else have nothing.
 func readAfter(c *command.Context, keys [][]byte, after []keyspace.ID, count int, r *command.Reply) {
-	a := answer{Reply: command.Reply{Proto: r.Proto, Buf: c.Scratch()}}
+	a := answer{Reply: r.Nested(c.Scratch())}
 	for i, key := range keys {
 		s, ok := c.Stream(key, new(command.Reply))
 		if !ok || s.Top().Compare(after[i]) <= 0 || a.isFull() {

@@ -122,7 +122,7 @@ type answer struct {
 	found int
 }
 
-func (a *answer) isFull() bool { return len(a.Buf) > readBytes }
+func (a *answer) isFull() bool { return a.Len() > readBytes }
 
 // begin adds the name of a key. An array with entries follows.
 func (a *answer) begin(key []byte) {
@@ -142,21 +142,21 @@ func (a *answer) end(r *command.Reply) {
 	default:
 		r.Array(a.found)
 	}
-	r.Raw(a.Buf)
+	r.Join(&a.Reply)
 }
 
 // addAfter adds n entries after an ID, which are there, or fewer if these are long. It calls each for them.
 func (a *answer) addAfter(s *keyspace.Stream, id keyspace.ID, n int, each func(*keyspace.StreamEntry)) {
 	from, _ := id.Next()
-	entries, added := command.Reply{Proto: a.Proto}, 0
+	entries, added := a.Nested(nil), 0
 	s.Each(from, func(e *keyspace.StreamEntry) bool {
 		addEntry(&entries, e)
 		if each != nil {
 			each(e)
 		}
 		added++
-		return added < n && len(a.Buf)+len(entries.Buf) <= readBytes
+		return added < n && a.Len()+entries.Len() <= readBytes
 	})
 	a.Array(added)
-	a.Buf = append(a.Buf, entries.Buf...)
+	a.Join(&entries)
 }
