@@ -39,11 +39,14 @@ func (p *pause) set(until time.Time, reads bool) {
 	p.active.Store(true)
 }
 
-var pfCountSpec = catalog.Commands.Lookup([]byte("pfcount"))
+var (
+	pfCountSpec        = catalog.Commands.Lookup([]byte("pfcount"))
+	loadStandardScript = catalog.Commands.Lookup([]byte("ringkv.script")) // SCRIPT LOAD from batch format 5 on
+)
 
 // isPausedAsWrite tells whether CLIENT PAUSE WRITE holds a command back: what may change keys, and PFCOUNT, which may in Redis.
 func isPausedAsWrite(spec *command.Spec) bool {
-	return spec.IsWrite() && spec != loadScript || spec == pfCountSpec
+	return spec.IsWrite() && spec != loadScript && spec != loadStandardScript || spec == pfCountSpec
 }
 
 func (p *pause) end() {
