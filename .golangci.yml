@@ -362,6 +362,17 @@ linters:
             - github.com/ringkv/ringkv/internal/respclient
             - github.com/ringkv/ringkv/internal/kv/ring
           deny: *ours
+        dumpfile:
+          list-mode: lax
+          files: ["**/internal/dumpfile/**"]
+          allow:
+            - github.com/ringkv/ringkv/internal/escape
+            - github.com/ringkv/ringkv/internal/kv/keyspace # a stream is built in memory
+            - github.com/ringkv/ringkv/internal/kv/rdb
+            - github.com/ringkv/ringkv/internal/kv/ring
+            - github.com/ringkv/ringkv/internal/kv/rpc # the JSON of the HTTP API
+            - github.com/ringkv/ringkv/internal/kv/store
+          deny: *ours
         takeover:
           list-mode: lax
           files: ["**/internal/takeover/**"]

@@ -53,6 +53,11 @@ func (s *session) databaseOf(cmd *cobra.Command) int {
 	return s.database
 }
 
+// hasDatabase reports whether a database was chosen, with --db or with SELECT in the shell.
+func (s *session) hasDatabase(cmd *cobra.Command) bool {
+	return cmd.Flags().Changed("db") || s.database != 0
+}
+
 // selectDatabase makes the commands of a new connection be about a database.
 func selectDatabase(ctx context.Context, conn *respclient.Conn, database int) error {
 	if database == 0 {

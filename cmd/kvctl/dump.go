@@ -4,20 +4,24 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/fnv"
 	"io"
 	"net/http"
 	"net/url"
-	"sync"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringkv/ringkv/internal/dumpfile"
+	"github.com/ringkv/ringkv/internal/escape"
+	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/rpc"
+	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/internal/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -28,6 +32,8 @@ func newDumpCommand(s *session) *cobra.Command {
 		Short: "Print keys of all types with what they hold, for restore",
 		Long: `Print keys of all types with what they hold, one JSON object a line, for "restore" or another program.
 
+It covers all databases unless --db is given, and streams with their consumer groups. Without --db and --prefix it includes the function libraries. Users and CONFIG SET settings are only in backups.
+
 Keys that exist throughout are there, with a value that they had meanwhile: it is no picture of one moment. If a node fails on the way, another one goes on, and some lines may come twice.`,
 		Example: "  kvctl dump >all.json\n  kvctl dump --prefix session: | wc -l",
 		Args:    cobra.NoArgs,
@@ -35,47 +41,110 @@ Keys that exist throughout are there, with a value that they had meanwhile: it i
 	prefix := cmd.Flags().String("prefix", "", "only keys that begin with this")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("prefix", s.prefixNames))
 	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, _ []string) error {
-		counted := &lineCounter{Writer: cmd.OutOrStdout()}
-		if !isTerminal(counted.Writer) { // there the lines themselves show how far it is
-			defer showProgress(cmd.ErrOrStderr(), func() string { return units.Plural(counted.lines.Load(), "line") + " printed" })()
+		d, done := s.newDumper(cmd, t, *prefix, time.Time{}), func() {}
+		if !isTerminal(cmd.OutOrStdout()) { // there the lines themselves show the progress
+			done = showProgress(cmd.ErrOrStderr(), func() string { return units.Plural(d.lines.Load(), "line") + " printed" })
 		}
-		out := bufio.NewWriter(counted)
-		err := (&api{session: s, target: t, database: s.databaseOf(cmd)}).dump(cmd.Context(), *prefix, out)
-		return errors.Join(err, out.Flush())
+		err := d.run(cmd.Context(), cmd.OutOrStdout())
+		if done(); err != nil {
+			return err
+		}
+		if d.isWholeCluster() {
+			if conn, err := s.connectRedis(cmd.Context(), t, ""); err == nil { // the dump does not depend on this port
+				fmt.Fprint(cmd.ErrOrStderr(), notKeys(cmd.Context(), conn))
+				_ = conn.Close() // all is read
+			}
+		}
+		return d.incomplete()
 	})
 	return cmd
 }
 
-// lineCounter counts the lines that pass.
-type lineCounter struct {
-	io.Writer
+// dumper writes a dump of the present or of an earlier time.
+type dumper struct {
+	api          *api
+	prefix       string
+	allDatabases bool
+
+	out   *bufio.Writer
 	lines atomic.Int64
+	// stateless counts the streams that came without their state, and named has the first of them.
+	stateless    int
+	named        []string
+	librariesErr error
 }
 
-// Write implements io.Writer.
-func (c *lineCounter) Write(b []byte) (int, error) {
-	c.lines.Add(int64(bytes.Count(b, []byte{'\n'})))
-	return c.Writer.Write(b)
+func (s *session) newDumper(cmd *cobra.Command, t target.Target, prefix string, at time.Time) *dumper {
+	return &dumper{api: &api{session: s, target: t, database: s.databaseOf(cmd), at: at}, prefix: prefix, allDatabases: !s.hasDatabase(cmd)}
+}
+
+func (d *dumper) isWholeCluster() bool { return d.allDatabases && d.prefix == "" }
+
+// run writes everything that can be read. Afterwards incomplete names the rest.
+func (d *dumper) run(ctx context.Context, to io.Writer) (err error) {
+	d.out = bufio.NewWriter(to)
+	defer func() { err = errors.Join(err, d.out.Flush()) }()
+	if err := d.writeKeys(ctx); err != nil || !d.allDatabases {
+		return err
+	}
+	for d.api.database = 1; d.api.database < ring.Databases; d.api.database++ {
+		if err := d.writeKeys(ctx); hasOneDatabase(err) {
+			break
+		} else if err != nil {
+			return fmt.Errorf("database %d: %w", d.api.database, err)
+		}
+	}
+	if d.api.database = 0; !d.isWholeCluster() {
+		return nil
+	}
+	var libraries []rpc.LibraryJSON
+	libraries, d.librariesErr = d.api.libraries(ctx)
+	for _, library := range libraries {
+		if err := json.NewEncoder(escape.JSONWriter(d.out)).Encode(library); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// hasOneDatabase recognizes the refusals of a cluster whose nodes are too old for databases.
+func hasOneDatabase(err error) bool {
+	r, refused := errors.AsType[*apiRefusal](err)
+	return refused && (strings.HasPrefix(r.Message, "databases above 0") || strings.Contains(r.Message, `no parameter "db"`))
+}
+
+// incomplete returns an error that names what the dump lacks, or nil.
+func (d *dumper) incomplete() error {
+	var missing []error
+	if d.stateless > 0 {
+		missing = append(missing, fmt.Errorf("the consumer groups and state of %s are missing (%s): "+
+			"the user needs +xinfo and +xpending, and the nodes must run this version",
+			units.Plural(d.stateless, "stream"), strings.Join(d.named, ", ")))
+	}
+	if d.librariesErr != nil {
+		missing = append(missing, fmt.Errorf("the function libraries are missing: %w", d.librariesErr))
+	}
+	return errors.Join(missing...)
 }
 
 // dumpKeys is how many keys a request for a dump asks for.
 const dumpKeys = 1000
 
-// dump prints all keys, some by some, so that another node can go on where one fails.
-func (a *api) dump(ctx context.Context, prefix string, out io.Writer) error {
+// writeKeys writes a database page by page, so that another node can take over when one fails.
+func (d *dumper) writeKeys(ctx context.Context) error {
 	page := ""
 	for failures := 0; ; {
-		query := url.Values{"values": {"true"}, "prefix": {prefix}, "limit": {fmt.Sprint(dumpKeys)}, "page": {page}}
-		response, err := a.do(ctx, http.MethodGet, "/v1/keys?"+query.Encode(), nil)
+		query := url.Values{"values": {"true"}, "prefix": {d.prefix}, "limit": {fmt.Sprint(dumpKeys)}, "page": {page}}
+		response, err := d.api.do(ctx, http.MethodGet, "/v1/keys?"+query.Encode(), nil)
 		if err != nil {
 			return err
 		}
-		next, err := copyLines(out, response.Body)
+		next, err := d.copyLines(response.Body)
 		_ = response.Body.Close() // all is read, or it is broken
 		switch {
 		case errors.Is(err, errBrokenAnswer) && failures < 5 && ctx.Err() == nil:
 			failures++
-			a.forget()
+			d.api.forget()
 			continue
 		case err != nil || next == "":
 			return err
@@ -87,7 +156,7 @@ func (a *api) dump(ctx context.Context, prefix string, out io.Writer) error {
 var errBrokenAnswer = errors.New("the node's answer broke off")
 
 // copyLines copies whole lines, but not the last one if that names the next page, which it returns.
-func copyLines(out io.Writer, in io.Reader) (page string, err error) {
+func (d *dumper) copyLines(in io.Reader) (page string, err error) {
 	for lines := bufio.NewReaderSize(in, 64<<10); ; {
 		line, err := lines.ReadBytes('\n')
 		if errors.Is(err, io.EOF) && len(line) == 0 {
@@ -98,143 +167,80 @@ func copyLines(out io.Writer, in io.Reader) (page string, err error) {
 		}
 		if bytes.HasPrefix(line, []byte(`{"page":`)) {
 			var last struct{ Page string }
-			return last.Page, errors.Join(json.Unmarshal(line, &last), err)
+			err := json.Unmarshal(line, &last)
+			return last.Page, err
 		}
-		if _, err := out.Write(line); err != nil {
+		if d.allDatabases && d.api.database != 0 {
+			line = fmt.Appendf(nil, `{"db":%d,%s`, d.api.database, line[1:])
+		}
+		d.noteStateless(line)
+		d.lines.Add(1)
+		if _, err := d.out.Write(escape.JSON(line)); err != nil {
 			return "", err
 		}
 	}
 }
 
-// restoring is a restore that runs.
-type restoring struct {
-	api           *api
-	only          map[string]uint64 // nil: all keys
-	keys, expired atomic.Int64
-}
-
-// restorers is how many requests are under way: the nodes write what comes together at once.
-const restorers = 128
-
-// dumped is a line of a dump.
-type dumped struct {
-	collection
-	Value       *string `json:"value"`
-	ValueBase64 []byte  `json:"valueBase64"`
-	Continued   bool    `json:"continued"`
-
-	key    string
-	number int
-}
-
-// run writes all lines, those about one key in their order.
-func (r *restoring) run(ctx context.Context, in io.Reader) error {
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	var writers sync.WaitGroup
-	queues := make([]chan *dumped, restorers)
-	for i := range queues {
-		queues[i] = make(chan *dumped, 4)
-		writers.Go(func() {
-			for line := range queues[i] {
-				if ctx.Err() != nil {
-					continue
-				}
-				if err := r.write(ctx, line); err != nil {
-					stop(fmt.Errorf("line %d, key %s: %w", line.number, printable(line.key), err))
-				}
-			}
+// noteStateless counts a line that starts a stream without its state. Quotes are escaped inside of strings, so that the
+// patterns cannot match data.
+func (d *dumper) noteStateless(line []byte) {
+	has := func(text string) bool { return bytes.Contains(line, []byte(text)) }
+	if !has(`"type":"stream"`) || has(`"stream":{`) || has(`"continued":true`) {
+		return
+	}
+	const mostNamed = 10
+	if d.stateless++; d.stateless <= mostNamed {
+		_ = dumpfile.Each(bytes.NewReader(line), func(r *dumpfile.Record) error { // it is counted even without a name
+			d.named = append(d.named, r.Name.String())
+			return nil
 		})
 	}
-	err := eachDumped(in, func(line *dumped) error {
-		if _, wanted := r.only[line.key]; r.only != nil && !wanted {
-			return nil
-		}
-		hash := fnv.New32a()
-		hash.Write([]byte(line.key))
-		queues[hash.Sum32()%restorers] <- line
-		return context.Cause(ctx)
-	})
-	for _, q := range queues {
-		close(q)
-	}
-	writers.Wait()
-	if failed := context.Cause(ctx); failed != nil {
-		return failed
-	}
-	return err
 }
 
-// eachDumped calls f for the lines of a dump.
-func eachDumped(in io.Reader, f func(*dumped) error) error {
-	lines := bufio.NewReaderSize(in, 64<<10)
-	for number := 1; ; number++ {
-		text, err := lines.ReadBytes('\n')
-		if errors.Is(err, io.EOF) && len(bytes.TrimSpace(text)) == 0 {
-			return nil
-		}
-		if err != nil && !errors.Is(err, io.EOF) {
-			return err
-		}
-		line := &dumped{number: number}
-		if err := json.Unmarshal(text, line); err != nil {
-			return fmt.Errorf("line %d is none of a dump: %w", number, err)
-		}
-		if line.Page != "" {
-			return fmt.Errorf("line %d says that there is more: this dump is a part of one, made with a limit", number)
-		}
-		if line.key, err = line.name(); err != nil {
-			return fmt.Errorf("line %d is none of a dump: %w", number, err)
-		}
-		if err := f(line); err != nil {
-			return err
-		}
+// libraries returns the cluster's function libraries.
+func (a *api) libraries(ctx context.Context) ([]rpc.LibraryJSON, error) {
+	response, err := a.do(ctx, http.MethodGet, "/v1/functions", nil)
+	if isUnknownRoute(err) && a.at.IsZero() {
+		return a.librariesOfOldNode(ctx)
 	}
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	var body rpc.LibrariesJSON
+	err = json.NewDecoder(response.Body).Decode(&body)
+	return body.Libraries, err
 }
 
-// name returns the key that a line is about.
-func (d *dumped) name() (string, error) {
-	key, err := base64.StdEncoding.DecodeString(d.KeyBase64)
-	switch {
-	case err != nil:
-		return "", err
-	case d.Key == "" && len(key) == 0:
-		return "", errors.New("it has no key")
-	case d.Type == "" && d.Value == nil && d.ValueBase64 == nil:
-		return "", errors.New("it has no value: list keys with values=true")
-	}
-	return d.Key + string(key), nil
+// isUnknownRoute reports whether a node is too old for a request.
+func isUnknownRoute(err error) bool {
+	r, refused := errors.AsType[*apiRefusal](err)
+	return refused && r.Status == http.StatusNotFound && r.Reason != "KEY_NOT_FOUND"
 }
 
-// write writes what a line has.
-func (r *restoring) write(ctx context.Context, d *dumped) error {
-	method, path, body := http.MethodPut, "/v1/keys/"+url.PathEscape(d.key), d.ValueBase64
-	if d.Value != nil {
-		body = []byte(*d.Value)
+func (a *api) librariesOfOldNode(ctx context.Context) (libraries []rpc.LibraryJSON, _ error) {
+	conn, err := a.session.connectRedis(ctx, a.target, "")
+	if err != nil {
+		return nil, err
 	}
-	if d.Type != "" {
-		path = elementsPath(d.key)
-		var err error
-		if body, err = json.Marshal(collection{Type: d.Type, Elements: d.Elements}); err != nil {
-			return err
-		}
+	defer conn.Close()
+	reply, err := conn.Do(ctx, "FUNCTION", "DUMP")
+	if refusal, ok := errors.AsType[respclient.ServerError](err); ok && refusal.Prefix() == "ERR" { // the cluster has no functions yet
+		return nil, nil
 	}
-	if d.Expires != "" {
-		at, err := time.Parse(time.RFC3339Nano, d.Expires)
-		if err != nil {
-			return err
-		}
-		left := time.Until(at)
-		if left < time.Millisecond {
-			r.expired.Add(1)
-			return nil
-		}
-		path += "?ttl=" + left.Truncate(time.Millisecond).String()
+	if err != nil {
+		return nil, err
 	}
-	if d.Continued {
-		method = http.MethodPost
-	} else {
-		r.keys.Add(1)
+	var codes [][]byte
+	sound := rdb.IsSound(reply.Text)
+	if sound {
+		codes, sound = rdb.ReadLibraries(reply.Text)
 	}
-	return r.api.write(ctx, method, path, body)
+	if !sound {
+		return nil, errors.New("the reply to FUNCTION DUMP is damaged")
+	}
+	for _, code := range codes {
+		libraries = append(libraries, rpc.NewLibraryJSON(rdb.LibraryEntry(code).Key, code))
+	}
+	return libraries, nil
 }

@@ -24,9 +24,9 @@ func newExportCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "export FILE|-",
 		Short: "Write all keys into a dump.rdb for Redis or Valkey",
-		Long: `Write all keys into a dump.rdb for Redis or Valkey, as they are at one moment. Clients go on meanwhile.
+		Long: `Write the keys of all databases and the function libraries into a dump.rdb for Redis or Valkey, as they are at one moment. Clients are served meanwhile. Users and CONFIG SET settings are only in backups.
 
-Redis 7.0 and later and Valkey load the file when they start with it in their folder. If hashes have fields that expire, only Redis 7.4 and later do, and the command says so.`,
+Redis 7.0 and later and Valkey load the file when they start with it in their directory. If hashes have fields that expire, only Redis 7.4 and later do, and the command says so; --valkey then writes a file for Valkey 9 and later.`,
 		Example: `  kvctl export dump.rdb
   kvctl export - | gzip >shop.rdb.gz`,
 		Args: cobra.ExactArgs(1),
@@ -34,16 +34,17 @@ Redis 7.0 and later and Valkey load the file when they start with it in their fo
 			return nil, cobra.ShellCompDirectiveDefault
 		},
 	}
+	valkey := cmd.Flags().Bool("valkey", false, "write the format of Valkey 9, which Redis and earlier versions of Valkey cannot load")
 	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
 		if args[0] == "-" {
-			return s.export(cmd, t, cmd.OutOrStdout(), "")
+			return s.export(cmd, t, cmd.OutOrStdout(), "", *valkey)
 		}
 		// The name stands for a whole file only.
 		file, err := os.CreateTemp(filepath.Dir(args[0]), filepath.Base(args[0])+".part-")
 		if err != nil {
 			return err
 		}
-		err = s.export(cmd, t, file, args[0])
+		err = s.export(cmd, t, file, args[0], *valkey)
 		if err == nil {
 			err = file.Sync()
 		}
@@ -61,11 +62,12 @@ Redis 7.0 and later and Valkey load the file when they start with it in their fo
 // exported counts what a file has.
 type exported struct {
 	keys, bytes atomic.Int64
+	libraries   atomic.Int64
 	timed       atomic.Int64 // hashes with fields that expire
 }
 
 // export copies what a node sends, and reads it at the same time, so that it is known to be whole.
-func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name string) error {
+func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name string, valkey bool) error {
 	conn, err := s.connectRedis(cmd.Context(), t, "")
 	if err != nil {
 		return err
@@ -77,6 +79,7 @@ func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name
 	if size, err := conn.Do(cmd.Context(), "DBSIZE"); err == nil {
 		all, _ = strconv.ParseInt(string(size.Text), 10, 64)
 	}
+	note := notKeys(cmd.Context(), conn)
 	if _, err := conn.Do(cmd.Context(), "REPLCONF", "capa", "eof", "rdb-only", "1"); err != nil {
 		return err
 	}
@@ -97,7 +100,7 @@ func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name
 		_ = read.CloseWithError(err) // never fails
 		checked <- err
 	}()
-	err = takeover.Receive(conn.Stream(), io.MultiWriter(to, copied))
+	err = receiveFile(conn, io.MultiWriter(to, copied), valkey)
 	_ = copied.CloseWithError(err) // never fails
 	if checkErr := <-checked; err == nil {
 		err = checkErr
@@ -106,19 +109,35 @@ func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name
 		return fmt.Errorf("copy the keys: %w", err)
 	}
 	if name != "" {
-		fmt.Fprintf(cmd.OutOrStdout(), "%s has %s, %s.\n", name, units.Plural(seen.keys.Load(), "key"), units.Bytes(uint64(seen.bytes.Load())))
+		contents := keysAndLibraries(seen.keys.Load(), seen.libraries.Load())
+		fmt.Fprintf(cmd.OutOrStdout(), "%s has %s, %s.\n", name, contents, units.Bytes(uint64(seen.bytes.Load())))
 	}
-	if n := seen.timed.Load(); n > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "Fields expire in %s: only Redis 7.4 and later read the file.\n", units.Count(n)+" hashes")
+	if n := seen.timed.Load(); n > 0 && !valkey {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Fields expire in %s hashes: only Redis 7.4 and later read the file. For Valkey 9, use --valkey.\n",
+			units.Count(n))
 	}
+	fmt.Fprint(cmd.ErrOrStderr(), note)
 	return nil
+}
+
+// receiveFile copies the reply to SYNC, converting it if it is for Valkey.
+func receiveFile(conn *respclient.Conn, to io.Writer, valkey bool) error {
+	if !valkey {
+		return takeover.Receive(conn.Stream(), to)
+	}
+	in, out := io.Pipe()
+	defer in.Close()
+	go func() { out.CloseWithError(takeover.Receive(conn.Stream(), out)) }()
+	return rdb.ConvertForValkey(to, in)
 }
 
 func (x *exported) read(in io.Reader) error {
 	file, err := rdb.NewFile(in)
 	for err == nil {
 		var e *rdb.Entry
-		if e, err = file.Next(); err == nil && !e.More {
+		if e, err = file.Next(); err == nil && e.Foreign == rdb.Function {
+			x.libraries.Add(1)
+		} else if err == nil && !e.More {
 			x.keys.Add(1)
 			if e.HasTimes() {
 				x.timed.Add(1)

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,7 +24,7 @@ func newRestoreCommand(s *session) *cobra.Command {
 
 If the location has backups of several clusters, they are listed and none is restored until --from-cluster selects one. The new cluster gets the size, resources and other settings that the backup records. It makes backups only if it has the namespace and name of the original, or with --make-backups.
 
-With a FILE, write the keys in it, which "dump" printed, or "GET /v1/keys?values=true" of the HTTP API, into the cluster. What these keys held before is gone; all others stay. Expiry times are kept, and keys whose time is over are left out. If it ends with an error, run it again: it may have written some of the keys.`,
+With a FILE, write the keys in it, which "dump" printed, or "GET /v1/keys?values=true" of the HTTP API, into the cluster. What these keys held before is gone; all others stay. The whole file is checked first; it may also be one JSON array. Streams come back with their consumer groups, and function libraries are replaced. Expiry times are kept, and keys whose time is over are left out. If it ends with an error, run it again: it may have written some of the keys.`,
 		Example: `  kubectl kv -n shop restore --from s3://acme/shop --secret shop-s3 --to shop
   kubectl kv -n shop restore --from s3://acme --like a --to b --time 14:03
   kvctl restore all.json
@@ -51,7 +50,7 @@ With a FILE, write the keys in it, which "dump" printed, or "GET /v1/keys?values
 				return usageError{fmt.Errorf("--%s is for a new cluster, and %s is a file with keys: give one of them", name, args[0])}
 			}
 		}
-		return s.on(restoreKeys(s))(cmd, args)
+		return s.on(restoreFile(s))(cmd, args)
 	}
 	return cmd
 }
@@ -250,30 +249,4 @@ func describeRestored(r *target.Restored) string {
 		b.WriteString("The new cluster makes no backups. If it is more than a trial, set spec.backup.\n")
 	}
 	return b.String()
-}
-
-// restoreKeys writes the keys of a file.
-func restoreKeys(s *session) func(*cobra.Command, target.Target, []string) error {
-	return func(cmd *cobra.Command, t target.Target, args []string) error {
-		in := cmd.InOrStdin()
-		if args[0] != "-" {
-			f, err := os.Open(args[0])
-			if err != nil {
-				return err
-			}
-			defer f.Close()
-			in = f
-		}
-		r := &restoring{api: &api{session: s, target: t, database: s.databaseOf(cmd)}}
-		done := showProgress(cmd.ErrOrStderr(), func() string { return units.Plural(r.keys.Load(), "key") + " restored" })
-		err := r.run(cmd.Context(), in)
-		done()
-		if cmd.Context().Err() != nil && err != nil {
-			return fmt.Errorf("stopped: %s restored until then; run it again for all", units.Plural(r.keys.Load(), "key"))
-		}
-		if err == nil {
-			fmt.Fprintf(cmd.OutOrStdout(), "%s restored, %d left out because their time was over\n", units.Plural(r.keys.Load(), "key"), r.expired.Load())
-		}
-		return err
-	}
 }

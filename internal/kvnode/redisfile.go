@@ -10,11 +10,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 	"github.com/ringkv/ringkv/internal/kv/resp"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/types/scripts"
 	"github.com/ringkv/ringkv/internal/version"
 )
 
-// redisFile returns a function that writes all keys of the cluster, as they are at one moment, as Redis
-// writes its snapshots.
+// redisFile returns a function that writes the keys and function libraries of the cluster, as they are at one moment, as an
+// RDB file.
 func redisFile(k *backup.Keeper) func(ctx context.Context, w io.Writer) error {
 	return func(ctx context.Context, w io.Writer) error {
 		cut, err := k.Cut(ctx)
@@ -39,5 +40,16 @@ func addPartition(ctx context.Context, cut *backup.Cut, n int, file *rdb.Writer)
 		return err
 	}
 	defer state.Close()
-	return store.EachRecord(state, file.Add)
+	beside, err := store.ReadRecords(state, file.Add)
+	if err != nil || n > 0 { // libraries are changed in partition 0 and copied to the others
+		return err
+	}
+	documents := store.New(0)
+	beside.Share(documents)
+	for _, code := range scripts.LibraryCodes(documents) {
+		if err := file.AddLibrary(code); err != nil {
+			return err
+		}
+	}
+	return nil
 }

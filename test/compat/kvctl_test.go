@@ -33,7 +33,7 @@ type ownCluster struct {
 }
 
 // startOwnCluster runs a cluster of one node and four partitions until the test ends.
-func startOwnCluster(t *testing.T) *ownCluster {
+func startOwnCluster(t *testing.T, change ...func(*localcluster.Options)) *ownCluster {
 	t.Helper()
 	if nodes == nil {
 		t.Skip("needs real processes and some seconds")
@@ -41,6 +41,9 @@ func startOwnCluster(t *testing.T) *ownCluster {
 	program, err := buildKvctl()
 	require.NoError(t, err)
 	o := localcluster.Options{Dir: filepath.Join(t.TempDir(), "cluster"), Binary: thisBuild, Nodes: 1, Partitions: 4}
+	for _, f := range change {
+		f(&o)
+	}
 	o.Port, err = localcluster.FreePort(o.Nodes)
 	require.NoError(t, err)
 	local, err := localcluster.Open(o)

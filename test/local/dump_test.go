@@ -36,8 +36,8 @@ func TestWhatIsDumpedIsRestoredWhole(t *testing.T) {
 	c.must("redis", "ZADD", "board", "2.5", "ann", "-inf", "bob")
 	require.Regexp(t, `^cart -> \{"key":"cart","type":"hash","length":1,.*"elements":\[\{"name":"apple","value":"3"\}\]\}\n$`, c.must("get", "cart"))
 
-	// Versions are new, and expiry times are sent as what is left.
-	passing := regexp.MustCompile(`,"version":\d+,"etag":"\\"\d+\\""|:\d\d\.?\d*Z`)
+	// Versions are new.
+	passing := regexp.MustCompile(`,"version":\d+,"etag":"\\"\d+\\""`)
 	dump := func() []string {
 		lines := strings.Split(passing.ReplaceAllString(c.must("dump"), ""), "\n")
 		slices.Sort(lines)
@@ -56,8 +56,8 @@ func TestWhatIsDumpedIsRestoredWhole(t *testing.T) {
 	require.Equal(t, "job 2499", whole.Elements[2499].Value)
 
 	for line, says := range map[string]string{
-		`{"key":"k","version":1}`:   "line 1 is none of a dump: it has no value",
-		"\n{\"page\":\"AQ\"}":       "none of a dump",
+		`{"key":"k","version":1}`:   "line 1 is not a dump record: it has no value",
+		"\n{\"page\":\"AQ\"}":       "line 2 says that there is more",
 		`{"page":"AQ"}`:             "line 1 says that there is more",
 		`{"key":"k","type":"tree"}`: "line 1, key k: type is",
 		`{"key":"cart","type":"list","continued":true,"elements":[{"value":"a"}]}`: "the key holds a hash",

@@ -211,6 +211,7 @@ paths:
                   type: {enum: [hash, list, set, sorted_set, stream], description: "What the key holds; missing: a string."}
                   elements: {type: array, items: {$ref: "#/components/schemas/element"}, description: "In place of a value, if it is no string."}
                   continued: {type: boolean, description: These are more elements of the key of the line before.}
+                  stream: {$ref: "#/components/schemas/stream"}
                   version: {type: integer}
                   etag: {type: string, description: "The version as If-Match takes it."}
                   expires: {type: string, format: date-time}
@@ -268,6 +269,44 @@ paths:
   /v1/past/{time}/keys:
     parameters: [*time]
     get: {<<: *listKeys, operationId: listPastKeys, description: "Streams the keys of an earlier moment, one JSON object a line."}
+  /v1/functions:
+    get: &listFunctions
+      tags: [plain]
+      operationId: listFunctions
+      description: Returns the function libraries.
+      responses:
+        "200":
+          description: The libraries.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  libraries:
+                    type: array
+                    items: {type: object, properties: {library: {type: string}, code: {type: string}, codeBase64: {type: string}}}
+        default: {$ref: "#/components/responses/failure"}
+  /v1/past/{time}/functions:
+    parameters: [*time]
+    get: {<<: *listFunctions, operationId: listPastFunctions, description: Returns the function libraries of an earlier moment.}
+  /v1/restore:
+    post:
+      tags: [plain]
+      operationId: restoreKeys
+      description: "Writes up to 1000 different keys, in any order and not atomically. After an error some of them may be written."
+      parameters:
+        - {name: Idempotency-Key, in: header, schema: {type: string}, description: "Makes a repeated request add no element twice."}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                keys: {type: array, items: {$ref: "#/components/schemas/restoredKey"}}
+      responses:
+        "204": {description: All keys are written.}
+        default: {$ref: "#/components/responses/failure"}
   /v1/size:
     get:
       tags: [plain]
@@ -393,10 +432,12 @@ paths:
                         verified: {type: integer, description: "When it was last read back whole; missing: never."}
                         damage: {type: string, description: What was wrong then.}
                         restorableTo: {type: integer, description: Up to when the writes after it can be restored.}
+                        identity: {type: object, description: The name of the cluster that made the backup.}
                   running: {$ref: "#/components/schemas/backupProgress"}
                   next: {type: integer, description: When the next one is made.}
                   problem: {type: object, properties: {reason: {type: string}, message: {type: string}}, description: What keeps backups from being made.}
                   archivedTo: {type: integer, description: The moment up to which every write is in the place.}
+                  others: {type: array, items: {type: object}, description: The other clusters that have backups in the location.}
         default: {$ref: "#/components/responses/failure"}
     post:
       tags: [plain]
@@ -416,6 +457,46 @@ paths:
         default: {$ref: "#/components/responses/failure"}
 components:
   schemas:
+    restoredKey:
+      type: object
+      properties:
+        db: {type: integer, minimum: 0, maximum: 15}
+        keyBase64: {type: string}
+        type: {enum: [hash, list, set, sorted_set], description: "Missing for a string."}
+        valueBase64: {type: string}
+        elements: {type: array, items: {$ref: "#/components/schemas/element"}}
+        continued: {type: boolean, description: Adds the elements instead of replacing the key.}
+        expires: {type: string, format: date-time}
+    stream:
+      type: object
+      description: >-
+        The state of a stream, in its first line; continued lines list the pending entries of its groups. Missing if the user may not
+        run XINFO STREAM and XPENDING.
+      properties:
+        lastId: {type: string}
+        maxDeletedId: {type: string}
+        entriesAdded: {type: integer}
+        groups: {type: array, items: {$ref: "#/components/schemas/consumerGroup"}}
+    consumerGroup:
+      type: object
+      properties:
+        name: {type: string}
+        nameBase64: {type: string}
+        lastDeliveredId: {type: string}
+        entriesRead: {type: integer, description: Missing if it is unknown.}
+        consumers:
+          type: array
+          items: {type: object, properties: {name: {type: string}, nameBase64: {type: string}, seen: {type: string, format: date-time}}}
+        pending:
+          type: array
+          items:
+            type: object
+            properties:
+              id: {type: string}
+              consumer: {type: string}
+              consumerBase64: {type: string}
+              delivered: {type: string, format: date-time}
+              deliveries: {type: integer}
     backupProgress:
       type: object
       description: A backup that is being made or read back.

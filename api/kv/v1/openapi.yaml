@@ -126,6 +126,46 @@ components:
         message:
           type: string
       type: object
+    consumerGroup:
+      properties:
+        consumers:
+          items:
+            properties:
+              name:
+                type: string
+              nameBase64:
+                type: string
+              seen:
+                format: date-time
+                type: string
+            type: object
+          type: array
+        entriesRead:
+          description: Missing if it is unknown.
+          type: integer
+        lastDeliveredId:
+          type: string
+        name:
+          type: string
+        nameBase64:
+          type: string
+        pending:
+          items:
+            properties:
+              consumer:
+                type: string
+              consumerBase64:
+                type: string
+              delivered:
+                format: date-time
+                type: string
+              deliveries:
+                type: integer
+              id:
+                type: string
+            type: object
+          type: array
+      type: object
     element:
       properties:
         expires:
@@ -1033,6 +1073,50 @@ components:
           description: Goes on after this message. Everything up to there was sent.
           type: string
       type: object
+    restoredKey:
+      properties:
+        continued:
+          description: Adds the elements instead of replacing the key.
+          type: boolean
+        db:
+          maximum: 15
+          minimum: 0
+          type: integer
+        elements:
+          items:
+            $ref: '#/components/schemas/element'
+          type: array
+        expires:
+          format: date-time
+          type: string
+        keyBase64:
+          type: string
+        type:
+          description: Missing for a string.
+          enum:
+          - hash
+          - list
+          - set
+          - sorted_set
+        valueBase64:
+          type: string
+      type: object
+    stream:
+      description: The state of a stream, in its first line; continued lines list
+        the pending entries of its groups. Missing if the user may not run XINFO STREAM
+        and XPENDING.
+      properties:
+        entriesAdded:
+          type: integer
+        groups:
+          items:
+            $ref: '#/components/schemas/consumerGroup'
+          type: array
+        lastId:
+          type: string
+        maxDeletedId:
+          type: string
+      type: object
   securitySchemes:
     password:
       scheme: basic
@@ -1458,6 +1542,9 @@ paths:
                         damage:
                           description: What was wrong then.
                           type: string
+                        identity:
+                          description: The name of the cluster that made the backup.
+                          type: object
                         incomplete:
                           description: It was begun and not finished, and cannot be
                             restored.
@@ -1492,6 +1579,11 @@ paths:
                   next:
                     description: When the next one is made.
                     type: integer
+                  others:
+                    description: The other clusters that have backups in the location.
+                    items:
+                      type: object
+                    type: array
                   problem:
                     description: What keeps backups from being made.
                     properties:
@@ -2040,6 +2132,33 @@ paths:
           $ref: '#/components/responses/failure'
       tags:
       - plain
+  /v1/functions:
+    get:
+      description: Returns the function libraries.
+      operationId: listFunctions
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  libraries:
+                    items:
+                      properties:
+                        code:
+                          type: string
+                        codeBase64:
+                          type: string
+                        library:
+                          type: string
+                      type: object
+                    type: array
+                type: object
+          description: The libraries.
+        default:
+          $ref: '#/components/responses/failure'
+      tags:
+      - plain
   /v1/keys:
     get:
       description: Streams keys, one JSON object a line.
@@ -2107,6 +2226,8 @@ paths:
                   page:
                     description: Alone in the last line, if there is more.
                     type: string
+                  stream:
+                    $ref: '#/components/schemas/stream'
                   type:
                     description: 'What the key holds; missing: a string.'
                     enum:
@@ -2694,6 +2815,41 @@ paths:
         maximum: 15
         minimum: 0
         type: integer
+  /v1/past/{time}/functions:
+    get:
+      description: Returns the function libraries of an earlier moment.
+      operationId: listPastFunctions
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  libraries:
+                    items:
+                      properties:
+                        code:
+                          type: string
+                        codeBase64:
+                          type: string
+                        library:
+                          type: string
+                      type: object
+                    type: array
+                type: object
+          description: The libraries.
+        default:
+          $ref: '#/components/responses/failure'
+      tags:
+      - plain
+    parameters:
+    - description: The moment, as the backups of the cluster have it.
+      in: path
+      name: time
+      required: true
+      schema:
+        format: date-time
+        type: string
   /v1/past/{time}/keys:
     get:
       description: Streams the keys of an earlier moment, one JSON object a line.
@@ -2761,6 +2917,8 @@ paths:
                   page:
                     description: Alone in the last line, if there is more.
                     type: string
+                  stream:
+                    $ref: '#/components/schemas/stream'
                   type:
                     description: 'What the key holds; missing: a string.'
                     enum:
@@ -2918,6 +3076,35 @@ paths:
         maximum: 15
         minimum: 0
         type: integer
+  /v1/restore:
+    post:
+      description: Writes up to 1000 different keys, in any order and not atomically.
+        After an error some of them may be written.
+      operationId: restoreKeys
+      parameters:
+      - description: Makes a repeated request add no element twice.
+        in: header
+        name: Idempotency-Key
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                keys:
+                  items:
+                    $ref: '#/components/schemas/restoredKey'
+                  type: array
+              type: object
+        required: true
+      responses:
+        "204":
+          description: All keys are written.
+        default:
+          $ref: '#/components/responses/failure'
+      tags:
+      - plain
   /v1/size:
     get:
       description: Returns the number of keys in a database.

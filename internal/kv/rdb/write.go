@@ -24,9 +24,13 @@ type Writer struct {
 
 // NewWriter begins a file with notes about who writes it, as name and value in turn.
 func NewWriter(w io.Writer, notes ...string) *Writer {
+	return newWriter(w, fmt.Sprintf("REDIS%04d", version), notes)
+}
+
+func newWriter(w io.Writer, magic string, notes []string) *Writer {
 	sum := &summer{w: w, sum: math.MaxUint64}
 	f := &Writer{out: bufio.NewWriterSize(sum, 256<<10), sum: sum}
-	f.write(fmt.Appendf(f.b, "REDIS%04d", version))
+	f.write(append(f.b, magic...))
 	for i := 0; i < len(notes); i += 2 {
 		f.write(AppendString(AppendString(append(f.b, opNote), []byte(notes[i])), []byte(notes[i+1])))
 	}
@@ -40,24 +44,36 @@ func (w *Writer) write(b []byte) {
 	w.b = b[:0]
 }
 
-// Add writes a key of a snapshot.
-func (w *Writer) Add(r *store.Record) error {
+// AddLibrary writes a function library.
+func (w *Writer) AddLibrary(code []byte) error {
+	w.write(AppendString(append(w.b, opFunction), code))
+	return w.sum.err
+}
+
+// beginKey returns what comes before the type of a key.
+func (w *Writer) beginKey(db int, expireAt int64) []byte {
 	b := w.b
-	db, name := ring.Named(r.Key)
 	if db != w.db {
 		w.db = db
 		b = append(b, opDatabase, byte(db))
 	}
-	if r.ExpireAt != 0 {
-		b = binary.LittleEndian.AppendUint64(append(b, opMillis), uint64(r.ExpireAt))
+	if expireAt != 0 {
+		b = binary.LittleEndian.AppendUint64(append(b, opMillis), uint64(expireAt))
 	}
+	return b
+}
+
+// Add writes a key of a snapshot.
+func (w *Writer) Add(r *store.Record) error {
+	db, name := ring.Named(r.Key)
+	b := w.beginKey(db, r.ExpireAt)
 	if r.Kind == store.String {
 		w.write(AppendString(append(b, typeString), name))
 		w.write(AppendString(w.b, r.Value))
 		return w.sum.err
 	}
 	if r.Kind == store.Stream {
-		return w.addStream(r, b)
+		return w.addStream(r, name, b)
 	}
 	// The type comes before the key, and the rest of how a value begins after it.
 	from := len(b)
@@ -87,9 +103,9 @@ func (w *Writer) Add(r *store.Record) error {
 }
 
 // addStream writes a stream behind what comes before its type.
-func (w *Writer) addStream(r *store.Record, b []byte) error {
+func (w *Writer) addStream(r *store.Record, name, b []byte) error {
 	s := keyspace.LoadStream(r.Head)
-	b, entries := BeginStream(AppendString(append(b, typeStream2), r.Key), s.Len())
+	b, entries := BeginStream(AppendString(append(b, typeStream2), name), s.Len())
 	w.write(b)
 	err := r.Each(func(element []byte) error {
 		if e, isEntry := s.Load(element); isEntry {

@@ -11,7 +11,6 @@ import (
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/internal/kv/access"
-	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/operations"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
@@ -23,14 +22,7 @@ func may(u *access.User, words ...string) *access.Denied {
 	if u.Unrestricted() {
 		return nil
 	}
-	args := make([][]byte, len(words))
-	for i, w := range words {
-		args[i] = []byte(w)
-	}
-	spec := catalog.Commands.Lookup(args[0])
-	if len(spec.Subcommands) > 0 {
-		spec = spec.Subcommand(args[1])
-	}
+	spec, args := redisCommand(words...)
 	denied, _ := errors.AsType[*access.Denied](u.Check(spec, args))
 	return denied
 }

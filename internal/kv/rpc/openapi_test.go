@@ -49,7 +49,7 @@ func TestTheDescriptionHasWhatIsServed(t *testing.T) {
 	}
 	ofKeys := []string{keysPath + "/{key}", elementsPath + "/{key}", keysPath + "/", elementsPath + "/"}
 	served := append(slices.Collect(maps.Keys(resources)), ofKeys...)
-	for _, path := range append(ofKeys, keysPath) {
+	for _, path := range append(ofKeys, keysPath, functionsResource) {
 		served = append(served, pastPath+"{time}"+strings.TrimPrefix(path, "/v1"))
 	}
 	paths := at(t, description(t), "paths")
@@ -118,7 +118,10 @@ func TestTheDescriptionHasEveryFieldOfJSON(t *testing.T) {
 		"element":         {at(t, schemas, "element", "properties"), ElementJSON{}, nil},
 		"collection":      {at(t, schemas, "collection", "properties"), listed{}, []string{"value", "valueBase64", "continued"}},
 		"changedElements": {at(t, schemas, "changedElements", "properties"), changedElements{}, nil},
-		"a list":          {answer(keysPath, "get", "200", lines), listed{}, []string{"length"}},
+		"a list":          {answer(keysPath, "get", "200", lines), listedKey{}, []string{"length"}},
+		"a stream":        {at(t, schemas, "stream", "properties"), StreamJSON{}, nil},
+		"a group":         {at(t, schemas, "consumerGroup", "properties"), GroupJSON{}, nil},
+		"a restored key":  {at(t, schemas, "restoredKey", "properties"), RestoredKey{}, nil},
 		"a watch":         {answer("/v1/watch", "get", "200", lines), change{}, []string{"length", "continued", "page"}},
 		"a write":         {answer(keysPath+"/{key}", "post", "200", json), written{}, nil},
 		"an error":        {at(t, d, "components", "responses", "failure", "content", json, "schema", "properties"), errorJSON{}, nil},

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/operations"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
@@ -51,8 +52,9 @@ func (h *rest) past(w http.ResponseWriter, r *http.Request) {
 	case errors.Join(err, timeErr, pathErr) != nil:
 		writeError(w, invalid("after %s comes a moment such as 2026-12-21T14:03:00Z, and then keys or elements", pastPath))
 		return
-	case path != keysPath && !strings.HasPrefix(path, keysPath+"/") && !strings.HasPrefix(path, elementsPath+"/"):
-		writeError(w, invalid("of the past only keys and elements are served"))
+	case path != keysPath && path != functionsResource &&
+		!strings.HasPrefix(path, keysPath+"/") && !strings.HasPrefix(path, elementsPath+"/"):
+		writeError(w, invalid("of the past only keys and elements are served, and functions"))
 		return
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		methodNotAllowed(w, r, "GET, HEAD")
@@ -112,17 +114,37 @@ func (b *pastBackend) run(c *command.Call) {
 	parts := router.Route(nil, c)
 	command.Gather(c, parts)
 	for _, part := range parts {
-		err := past.Look(b.ctx, part.Partition, func(s *store.Store) {
+		run := func(s *store.Store) {
 			s.RLock()
 			defer s.RUnlock()
 			part.Call.Run(&command.Context{
 				Store: s, Now: int64(b.at), Partition: part.Partition, Partitions: uint32(partitions), Databases: past.Layout(),
 			})
-		})
-		if err != nil {
+		}
+		if prefix := scanPrefix(c); ring.IsWhole(prefix) && router.Partition(ring.Slot(prefix)) != part.Partition {
+			empty := store.New(0) // the database is in another partition, so this one need not be downloaded
+			empty.SetSlots(division.Ranges[part.Partition], 0)
+			run(empty)
+		} else if err := past.Look(b.ctx, part.Partition, run); err != nil {
 			part.Call.Fail("ERR " + err.Error())
 			continue
 		}
 		part.Call.Finish()
 	}
+}
+
+// scanPrefix returns the stored prefix of a scan, or nil for another call.
+func scanPrefix(c *command.Call) []byte {
+	if scan, _ := operations.ScanArgs(0, nil, 0, 0); c.Spec != scan {
+		return nil
+	}
+	return c.Args[2]
+}
+
+// now is the time at which reads are executed.
+func (s *service) now() time.Time {
+	if past, ok := s.backend.(*pastBackend); ok {
+		return time.UnixMilli(int64(past.at))
+	}
+	return time.Now()
 }

@@ -33,7 +33,9 @@ import (
 //	DELETE /v1/elements/{key}     ?name= or ?start= ?count=; ?return=true takes them along
 //	GET    /v1/keys               keys, one JSON object a line; ?prefix= ?values=true ?limit= ?page=
 //	GET    /v1/watch              changes, one JSON object a line; ?key= or ?prefix=, ?after= or ?resume=
-//	GET    /v1/past/{time}/...    the same of keys and elements as they were, from the backups
+//	POST   /v1/restore            writes many keys, each with its database and expiry time
+//	GET    /v1/functions          the function libraries
+//	GET    /v1/past/{time}/...    keys, elements and functions as they were, from the backups
 //	GET    /v1/size
 //	GET    /v1/cluster
 //	GET    /v1/users              who may use the cluster

@@ -269,13 +269,19 @@ func elementsInBody(r *http.Request) (*kvv1.PutElementsRequest, *connect.Error) 
 	if r.Method == http.MethodPut && (body.Continued || body.Page != "") {
 		return nil, invalid("the body is a part of a longer collection: PUT the first one without page, and POST the others")
 	}
-	of, known := kvv1.Type_value["TYPE_"+strings.ToUpper(body.Type)]
+	return putRequest(body.Type, body.Elements)
+}
+
+// putRequest converts the type and elements of a JSON body.
+func putRequest(kind string, elements []ElementJSON) (*kvv1.PutElementsRequest, *connect.Error) {
+	of, known := kvv1.Type_value["TYPE_"+strings.ToUpper(kind)]
 	if !known || store.Kind(of) == store.String {
-		return nil, invalid("type is %q: use hash, list, set or sorted_set", body.Type)
+		return nil, invalid("type is %q: use hash, list, set or sorted_set", kind)
 	}
-	req := &kvv1.PutElementsRequest{Type: kvv1.Type(of), Elements: make([]*kvv1.Element, len(body.Elements))}
-	for i := range body.Elements {
-		if req.Elements[i], err = body.Elements[i].message(); err != nil {
+	req := &kvv1.PutElementsRequest{Type: kvv1.Type(of), Elements: make([]*kvv1.Element, len(elements))}
+	for i := range elements {
+		var err error
+		if req.Elements[i], err = elements[i].message(); err != nil {
 			return nil, invalid("element %d: %v", i, err)
 		}
 	}

@@ -32,6 +32,12 @@ type listed struct {
 	Page string `json:"page,omitempty"`
 }
 
+// listedKey is a line of a list of keys.
+type listedKey struct {
+	listed
+	Stream *StreamJSON `json:"stream,omitempty"`
+}
+
 // list streams keys, each as a line of JSON.
 func (h *rest) list(w http.ResponseWriter, r *http.Request) {
 	req, values, err := listRequest(r)
@@ -59,7 +65,12 @@ func (h *rest) list(w http.ResponseWriter, r *http.Request) {
 		}
 		page = token
 		for _, item := range items {
-			if err := out.Encode(listedOf(item, values)); err != nil {
+			line := listedKey{listed: listedOf(item, values)}
+			if values && item.Type == kvv1.Type_TYPE_STREAM && !item.Continued {
+				if err := h.listStream(r.Context(), out, line, item.Key, req.Consistency); err != nil {
+					return err
+				}
+			} else if err := out.Encode(line); err != nil {
 				return err
 			}
 		}

@@ -27,6 +27,8 @@ var resources = map[string]resource{
 	"/v1/watch":                {http.MethodGet: {(*rest).watch, []string{"key", "prefix", "after", "resume", databaseParameter}}},
 	"/v1/size":                 {http.MethodGet: {(*rest).size, []string{databaseParameter}}},
 	"/v1/cluster":              {http.MethodGet: {(*rest).cluster, nil}},
+	functionsResource:          {http.MethodGet: {(*rest).functions, nil}},
+	restoreResource:            {http.MethodPost: {(*rest).restore, nil}},
 	usersResource:              {http.MethodGet: {(*rest).users, nil}},
 	usersResource + nameInPath: {http.MethodPost: {(*rest).changeUser, nil}, http.MethodDelete: {(*rest).deleteUser, nil}},
 	backupsResource:            {http.MethodGet: {(*rest).backups, nil}, http.MethodPost: {(*rest).startBackup, nil}},

@@ -31,6 +31,13 @@ type Record struct {
 // makes no store, so it takes no more memory than one string needs. Only when it returns nil the snapshot
 // was whole.
 func EachRecord(src io.Reader, each func(*Record) error) error {
+	_, err := ReadRecords(src, each)
+	return err
+}
+
+// ReadRecords is EachRecord that also returns the users and documents of the snapshot.
+func ReadRecords(src io.Reader, each func(*Record) error) (*Beside, error) {
+	beside := new(Beside)
 	in, err := openSnapshot(src)
 	if err == nil {
 		_, err = in.next(8 * int(in.gone))
@@ -39,12 +46,12 @@ func EachRecord(src io.Reader, each func(*Record) error) error {
 		err = in.eachItem(func(it *storedItem) error { return in.record(it, each) })
 	}
 	if err == nil {
-		err = in.readRest(new(Beside))
+		err = in.readRest(beside)
 	}
 	if err != nil {
-		return fmt.Errorf("read snapshot: %w", err)
+		return nil, fmt.Errorf("read snapshot: %w", err)
 	}
-	return nil
+	return beside, nil
 }
 
 // record calls each for an item, and reads what that has left of it.

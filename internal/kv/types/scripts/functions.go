@@ -260,12 +260,16 @@ func takeLibraries(c *command.Context, args [][]byte, r *command.Reply) {
 
 // FUNCTION DUMP
 func dumpFunctions(c *command.Context, _ [][]byte, r *command.Reply) {
-	all := allLibraries(c.Store)
-	var codes [][]byte
+	r.Bulk(rdb.AppendLibraries(nil, LibraryCodes(c.Store)))
+}
+
+// LibraryCodes returns the source of each function library, ordered by name. It needs the lock for reading.
+func LibraryCodes(st *store.Store) (codes [][]byte) {
+	all := allLibraries(st)
 	for _, name := range all.names() {
 		codes = append(codes, all[name])
 	}
-	r.Bulk(rdb.AppendLibraries(nil, codes))
+	return codes
 }
 
 func (l libraries) names() []string {

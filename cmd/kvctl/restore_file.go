@@ -1,0 +1,324 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/ringkv/ringkv/internal/dumpfile"
+	"github.com/ringkv/ringkv/internal/kv/rpc"
+	"github.com/ringkv/ringkv/internal/takeover"
+	"github.com/ringkv/ringkv/internal/target"
+)
+
+const (
+	// restoreWorkers is how many batches are in flight, and restorers how many requests for nodes that take no batches.
+	restoreWorkers = 8
+	restorers      = 128
+	// batchElements and batchBytes limit a batch of more than one record.
+	batchElements = 5000
+	batchBytes    = 1 << 20
+)
+
+// restoreFile returns the RunE of restore FILE.
+func restoreFile(s *session) func(*cobra.Command, target.Target, []string) error {
+	return func(cmd *cobra.Command, t target.Target, args []string) error {
+		file, cleanUp, err := openRereadable(args[0], cmd.InOrStdin())
+		if err != nil {
+			return err
+		}
+		defer cleanUp()
+		r := s.newRestoring(cmd, t)
+		if err := r.run(cmd, file); err != nil {
+			return err
+		}
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s restored, %d left out because their time was over\n", r.written(), r.expired)
+		return err
+	}
+}
+
+// openRereadable opens a file that can be read twice. Standard input and pipes are copied to a temporary file.
+func openRereadable(path string, in io.Reader) (_ *os.File, cleanUp func(), _ error) {
+	if path != "-" {
+		file, err := os.Open(path)
+		if err != nil {
+			return nil, nil, err
+		}
+		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
+			return file, func() { _ = file.Close() }, nil
+		}
+		defer file.Close()
+		in = file
+	}
+	file, cleanUp, err := temporaryFile()
+	if err != nil {
+		return nil, nil, err
+	}
+	if _, err := io.Copy(file, in); err != nil {
+		cleanUp()
+		return nil, nil, fmt.Errorf("copy the input to a temporary file, to check it before writing: %w", err)
+	}
+	return file, cleanUp, nil
+}
+
+func temporaryFile() (_ *os.File, cleanUp func(), _ error) {
+	file, err := os.CreateTemp("", "ringkv-restore-")
+	return file, func() { _, _ = file.Close(), os.Remove(file.Name()) }, err
+}
+
+// restoring writes a dump into a cluster. Strings and collections go through the HTTP API, where they need only the permissions of
+// their types' commands; streams and libraries go through the importer's loader.
+type restoring struct {
+	api *api
+	// database is where the keys go; -1: where the file says.
+	database int
+	only     dumpfile.Digests // nil: everything
+
+	loader          *takeover.Loader // nil until it is needed
+	inLoader        map[dumpfile.Name]bool
+	keys, libraries atomic.Int64
+	expired         int
+}
+
+func (s *session) newRestoring(cmd *cobra.Command, t target.Target) *restoring {
+	r := &restoring{api: &api{session: s, target: t}, database: -1, inLoader: map[dumpfile.Name]bool{}}
+	if s.hasDatabase(cmd) {
+		r.database = s.databaseOf(cmd)
+	}
+	return r
+}
+
+func (r *restoring) written() string { return keysAndLibraries(r.keys.Load(), r.libraries.Load()) }
+
+// run checks the whole file and then writes it.
+func (r *restoring) run(cmd *cobra.Command, file io.ReadSeeker) error {
+	ctx := cmd.Context()
+	done := showProgress(cmd.ErrOrStderr(), func() string { return "checking the dump" })
+	needsLoader, err := r.check(ctx, file)
+	if done(); err == nil && needsLoader {
+		err = r.openLoader(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("%w (nothing was written)", err)
+	}
+	done = showProgress(cmd.ErrOrStderr(), func() string { return r.written() + " restored" })
+	err = r.write(ctx, file)
+	if r.loader != nil {
+		if closeErr := r.closeLoader(); err == nil {
+			err = closeErr
+		}
+	}
+	switch done(); {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return fmt.Errorf("stopped: %s restored until then; run it again for all", r.written())
+	}
+	return fmt.Errorf("%w (%s restored until then)", err, r.written())
+}
+
+// each calls f for the wanted records, with the database that they go to.
+func (r *restoring) each(ctx context.Context, file io.ReadSeeker, f func(*dumpfile.Record) error) error {
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	return dumpfile.Each(file, func(record *dumpfile.Record) error {
+		if _, wanted := r.only[record.Name]; ctx.Err() != nil || r.only != nil && !wanted {
+			return context.Cause(ctx)
+		}
+		if r.database >= 0 && !record.Name.IsLibrary {
+			if record.Name.DB != 0 {
+				return record.Fail(errors.New("the file names the databases of its keys: restore it without --db"))
+			}
+			record.Name.DB = r.database
+		}
+		return f(record)
+	})
+}
+
+func isForLoader(r *dumpfile.Record) bool {
+	return r.Type == dumpfile.Stream || r.Type == dumpfile.Library
+}
+
+func (r *restoring) check(ctx context.Context, file io.ReadSeeker) (needsLoader bool, _ error) {
+	err := r.each(ctx, file, func(record *dumpfile.Record) (err error) {
+		if isForLoader(record) {
+			needsLoader = true
+			_, err = record.Entry()
+		}
+		return err
+	})
+	return needsLoader, err
+}
+
+// write distributes the records to workers by key.
+func (r *restoring) write(ctx context.Context, file io.ReadSeeker) error {
+	workers, ctx := errgroup.WithContext(ctx)
+	var queues [restoreWorkers]chan *dumpfile.Record
+	for i := range queues {
+		queues[i] = make(chan *dumpfile.Record, 16)
+		workers.Go(func() error { return r.writeBatches(ctx, queues[i]) })
+	}
+	workers.Go(func() error {
+		defer func() {
+			for _, queue := range queues {
+				close(queue)
+			}
+		}()
+		now := time.Now() // one time for all, so that no key is written in part
+		return r.each(ctx, file, func(record *dumpfile.Record) error {
+			switch {
+			case record.Expired(now):
+				if !record.Continued {
+					r.expired++
+				}
+				return nil
+			case isForLoader(record):
+				return r.load(record)
+			}
+			hash := fnv.New32a()
+			hash.Write([]byte(record.Name.Key))
+			select {
+			case queues[hash.Sum32()%restoreWorkers] <- record:
+				return nil
+			case <-ctx.Done():
+				return context.Cause(ctx)
+			}
+		})
+	})
+	return workers.Wait()
+}
+
+// writeBatches writes the records of a queue. A batch has no key twice, since its writes are not ordered.
+func (r *restoring) writeBatches(ctx context.Context, queue <-chan *dumpfile.Record) error {
+	var batch []*dumpfile.Record
+	names, elements, size := map[dumpfile.Name]bool{}, 0, 0
+	for record := range queue {
+		elements, size = elements+len(record.Elements), size+record.Size
+		if names[record.Name] || len(batch) == rpc.MaxRestoredKeys || elements > batchElements || size > batchBytes {
+			if err := r.writeBatch(ctx, batch); err != nil {
+				return err
+			}
+			batch, elements, size = nil, len(record.Elements), record.Size
+			clear(names)
+		}
+		batch, names[record.Name] = append(batch, record), true
+	}
+	return r.writeBatch(ctx, batch)
+}
+
+func (r *restoring) writeBatch(ctx context.Context, batch []*dumpfile.Record) error {
+	if len(batch) == 0 || ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	var request rpc.RestoreJSON
+	keys := int64(0)
+	for _, k := range batch {
+		request.Keys = append(request.Keys, rpc.RestoredKey{
+			DB: uint32(k.Name.DB), Key: []byte(k.Name.Key), Type: k.Type, Value: k.Value, Elements: k.Elements,
+			Continued: k.Continued, Expires: k.Expires,
+		})
+		if !k.Continued {
+			keys++
+		}
+	}
+	body, err := json.Marshal(request)
+	if err == nil {
+		err = r.api.write(ctx, http.MethodPost, "/v1/restore", body)
+	}
+	if isUnknownRoute(err) {
+		var requests errgroup.Group
+		requests.SetLimit(restorers / restoreWorkers)
+		for _, record := range batch {
+			requests.Go(func() error { return r.writeToOldNode(ctx, record) })
+		}
+		err = requests.Wait()
+	}
+	if err == nil {
+		r.keys.Add(keys)
+	}
+	return err
+}
+
+// writeToOldNode writes a record with a request of its own.
+func (r *restoring) writeToOldNode(ctx context.Context, k *dumpfile.Record) (err error) {
+	method, path, body, query := http.MethodPut, "/v1/keys/"+url.PathEscape(k.Name.Key), k.Value, url.Values{}
+	if k.Type != "" {
+		path = elementsPath(k.Name.Key)
+		if body, err = json.Marshal(map[string]any{"type": k.Type, "elements": k.Elements}); err != nil {
+			return err
+		}
+	}
+	if k.Continued {
+		method = http.MethodPost
+	}
+	if k.Name.Key == "" {
+		query.Set("key", "")
+	}
+	if k.Name.DB != 0 {
+		query.Set("db", strconv.Itoa(k.Name.DB))
+	}
+	if !k.Expires.IsZero() {
+		query.Set("ttl", max(time.Until(k.Expires).Truncate(time.Millisecond), time.Millisecond).String())
+	}
+	if err := r.api.write(ctx, method, path+"?"+query.Encode(), body); err != nil {
+		return k.Fail(err)
+	}
+	return nil
+}
+
+func (r *restoring) openLoader(ctx context.Context) error {
+	options, err := r.api.session.clusterOptions(ctx)
+	if err == nil {
+		r.loader = &takeover.Loader{Replace: true}
+		err = r.loader.Open(ctx, options)
+	}
+	if err != nil {
+		return fmt.Errorf("connect to restore streams and function libraries: %w", err)
+	}
+	return nil
+}
+
+// load writes a stream or a library.
+func (r *restoring) load(record *dumpfile.Record) error {
+	e, err := record.Entry()
+	if err != nil {
+		return err
+	}
+	if r.inLoader[record.Name] { // a dump repeats keys after a node has failed, and the later copy must win
+		err = r.loader.Flush()
+		clear(r.inLoader)
+	}
+	if r.inLoader[record.Name] = true; err == nil {
+		err = r.loader.Take(e)
+	}
+	if err != nil {
+		return record.Fail(err)
+	}
+	return nil
+}
+
+func (r *restoring) closeLoader() error {
+	err := r.loader.Close()
+	r.keys.Add(r.loader.Written.Load())
+	r.libraries.Add(int64(len(r.loader.Libraries())))
+	if err != nil {
+		return fmt.Errorf("restore streams: %w", err)
+	}
+	if refused := r.loader.Refused(); refused.Count > 0 {
+		return fmt.Errorf("the cluster refused %s", &refused)
+	}
+	return nil
+}

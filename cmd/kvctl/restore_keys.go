@@ -1,0 +1,150 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringkv/ringkv/internal/dumpfile"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/target"
+	"github.com/ringkv/ringkv/internal/units"
+)
+
+func newRestoreKeysCommand(s *session) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "restore-keys --prefix P --at TIME",
+		Short: "Give keys what they held at an earlier moment",
+		Long: `Give the keys that begin with a prefix what they held at an earlier moment, from the cluster's own backups. Keys that are gone since come back, those that have changed are changed back, and those that came later stay. Clients are served meanwhile.
+
+It covers all databases unless --db is given, and streams with their consumer groups. With --prefix "" and without --db it restores the function libraries too.
+
+With --dry-run it lists what it would do, and does nothing.`,
+		Example: `  kvctl restore-keys --prefix cart: --at 14:03 --dry-run
+  kvctl restore-keys --prefix cart: --at 14:03`,
+		Args: cobra.NoArgs,
+	}
+	r := &pastKeys{session: s}
+	flags := cmd.Flags()
+	flags.StringVar(&r.prefix, "prefix", "", `only keys that begin with this; "" means all`)
+	flags.StringVar(&r.when, "at", "", "the moment: "+pastForms)
+	flags.BoolVar(&r.dryRun, "dry-run", false, "list what would be restored, and change nothing")
+	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("prefix", s.prefixNames))
+	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("at", s.backupNames))
+	cobra.CheckErr(cmd.MarkFlagRequired("prefix"))
+	cobra.CheckErr(cmd.MarkFlagRequired("at"))
+	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, _ []string) (err error) {
+		r.out = forPeople(cmd.OutOrStdout())
+		if r.at, err = pastMoment(cmd.Context(), t, r.when); err != nil {
+			return err
+		}
+		return r.run(cmd, t)
+	})
+	return cmd
+}
+
+// pastKeys restores keys from the cluster's backups.
+type pastKeys struct {
+	session *session
+	prefix  string
+	when    string // as it was typed
+	at      time.Time
+	dryRun  bool
+	out     io.Writer
+}
+
+func (r *pastKeys) run(cmd *cobra.Command, t target.Target) error {
+	// Reading a backup is slow, so it is read once, into a file.
+	kept, cleanUp, err := temporaryFile()
+	if err != nil {
+		return err
+	}
+	defer cleanUp()
+	then := r.session.newDumper(cmd, t, r.prefix, r.at)
+	done := showProgress(cmd.ErrOrStderr(), func() string { return "reading the backup" })
+	was, err := digest(cmd.Context(), then, kept)
+	if done(); err != nil {
+		return err
+	}
+	done = showProgress(cmd.ErrOrStderr(), func() string { return "comparing with what is there now" })
+	is, err := digest(cmd.Context(), r.session.newDumper(cmd, t, r.prefix, time.Time{}), io.Discard)
+	if done(); err != nil {
+		return err
+	}
+	gone, changed := r.keepDifferent(was, is)
+	at := utc(cluster.MillisOf(r.at))
+	if r.dryRun || len(was) == 0 {
+		fmt.Fprintf(r.out, "since %s, %s gone and %d changed; nothing was restored\n", at, units.Plural(gone, "key"), changed)
+	} else {
+		back := r.session.newRestoring(cmd, t)
+		back.only = was
+		if err := back.run(cmd, kept); err != nil {
+			return err
+		}
+		fmt.Fprintf(r.out, "%s as at %s again: %d had gone, %d had changed\n", back.written(), at, gone, changed)
+	}
+	if err := then.incomplete(); err != nil {
+		return fmt.Errorf("these were not restored: %w", err)
+	}
+	return nil
+}
+
+// keepDifferent removes from was what has not changed, and counts the rest.
+func (r *pastKeys) keepDifferent(was, is dumpfile.Digests) (gone, changed int) {
+	byName := func(a, b dumpfile.Name) int { return cmp.Or(cmp.Compare(a.DB, b.DB), cmp.Compare(a.Key, b.Key)) }
+	for _, name := range slices.SortedFunc(maps.Keys(was), byName) {
+		has, there := is[name]
+		what := "changed"
+		switch {
+		case !there:
+			gone++
+			what = "gone   "
+		case has != was[name]:
+			changed++
+		default:
+			delete(was, name)
+			continue
+		}
+		switch {
+		case !r.dryRun:
+		case name.IsLibrary:
+			fmt.Fprintln(r.out, what, name)
+		case name.DB != 0:
+			fmt.Fprintf(r.out, "%s %s (database %d)\n", what, printable(name.Key), name.DB)
+		default:
+			fmt.Fprintln(r.out, what, printable(name.Key))
+		}
+	}
+	return gone, changed
+}
+
+// digest copies a dump to a writer, and returns the digests of what has not expired. It leaves out streams that came without
+// their state: restoring those would delete their consumer groups.
+func digest(ctx context.Context, d *dumper, to io.Writer) (dumpfile.Digests, error) {
+	in, out := io.Pipe()
+	dumped := make(chan error, 1)
+	go func() {
+		err := d.run(ctx, io.MultiWriter(to, out))
+		out.CloseWithError(err)
+		dumped <- err
+	}()
+	digests, now := dumpfile.Digests{}, time.Now()
+	err := dumpfile.Each(in, func(r *dumpfile.Record) error {
+		if !r.Expired(now) && (r.Type != dumpfile.Stream || r.State != nil) {
+			digests.Add(r)
+		}
+		return nil
+	})
+	if errors.Is(err, dumpfile.ErrEmpty) {
+		err = nil
+	}
+	in.CloseWithError(err)
+	return digests, cmp.Or(<-dumped, err)
+}

@@ -1,0 +1,160 @@
+// Package dumpfile reads and checks the files that kvctl dump writes: a sequence of JSON objects, or an array of them.
+package dumpfile
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+)
+
+// ErrEmpty is returned for a file without records.
+var ErrEmpty = errors.New("the file is empty: check that the dump succeeded")
+
+// Each calls f for the records of a file. The lines of a stream are joined into one record, and large collections are split into
+// several.
+func Each(in io.Reader, f func(*Record) error) error {
+	j := joiner{emit: f}
+	err := eachValue(in, func(number int, text []byte) error {
+		r, err := parse(number, text)
+		if err != nil {
+			return err
+		}
+		return j.add(r)
+	})
+	if err != nil {
+		return err
+	}
+	return j.flush()
+}
+
+// eachValue calls f for each top-level value, or element of a top-level array, with the line on which it starts.
+func eachValue(in io.Reader, f func(line int, text []byte) error) error {
+	buffered := bufio.NewReaderSize(in, 64<<10)
+	start, _ := buffered.Peek(3) // the decoder gets the error
+	switch {
+	case string(start) == "\xef\xbb\xbf":
+		_, _ = buffered.Discard(3) // they are buffered
+	case bytes.HasPrefix(start, []byte("\xff\xfe")), bytes.HasPrefix(start, []byte("\xfe\xff")):
+		return errors.New("the file is UTF-16: save it as UTF-8")
+	case bytes.HasPrefix(start, []byte("\x1f\x8b")):
+		return errors.New("the file is compressed: pipe it through gunzip")
+	}
+	lines := &lineIndex{Reader: buffered, line: 1}
+	decoder, values, inArray := json.NewDecoder(lines), 0, false
+	malformed := func(err error) error {
+		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+			err = errors.New("the file ends in the middle")
+		}
+		return notARecord(lines.at(decoder.InputOffset()), err)
+	}
+	for {
+		more, next := decoder.More(), []byte{0}
+		if _, _ = decoder.Buffered().Read(next); !more || !inArray && next[0] == '[' { // More has skipped the white space
+			_, err := decoder.Token()
+			switch {
+			case errors.Is(err, io.EOF) && !inArray && values == 0:
+				return ErrEmpty
+			case errors.Is(err, io.EOF) && !inArray:
+				return nil
+			case err != nil:
+				return malformed(err)
+			}
+			inArray = !inArray
+			continue
+		}
+		var text json.RawMessage
+		if err := decoder.Decode(&text); err != nil {
+			return malformed(err)
+		}
+		values++
+		if err := f(lines.at(decoder.InputOffset()-int64(len(text))), text); err != nil {
+			return err
+		}
+	}
+}
+
+func notARecord(line int, reason error) error {
+	return fmt.Errorf("line %d is not a dump record: %w", line, reason)
+}
+
+// lineIndex maps offsets of what was read to line numbers.
+type lineIndex struct {
+	io.Reader
+	read     int64
+	line     int     // at the offset that was last asked for
+	newlines []int64 // offsets of the later ones
+}
+
+// Read implements io.Reader.
+func (l *lineIndex) Read(p []byte) (int, error) {
+	n, err := l.Reader.Read(p)
+	for i, b := range p[:n] {
+		if b == '\n' {
+			l.newlines = append(l.newlines, l.read+int64(i))
+		}
+	}
+	l.read += int64(n)
+	return n, err
+}
+
+// at returns the line of an offset. Offsets must not decrease.
+func (l *lineIndex) at(offset int64) int {
+	for ; len(l.newlines) > 0 && l.newlines[0] < offset; l.newlines = l.newlines[1:] {
+		l.line++
+	}
+	return l.line
+}
+
+// partElements is how many elements a record of a collection has at most.
+const partElements = 5000
+
+// joiner combines lines with those that continue them.
+type joiner struct {
+	emit func(*Record) error
+	held *Record // a stream, or a first line without elements
+}
+
+func (j *joiner) add(r *Record) error {
+	if h := j.held; h != nil && r.Continued && r.Name == h.Name && r.Type == h.Type {
+		if r.Type == Stream {
+			return h.continueStream(r)
+		}
+		j.held, r.Continued = nil, false
+	}
+	if err := j.flush(); err != nil {
+		return err
+	}
+	switch {
+	case r.Type == Stream && r.Continued:
+		return r.Fail(errors.New("it continues a stream, but does not follow that stream's first line"))
+	case r.Type == "" || r.Type == Library:
+		return j.emit(r)
+	case r.Type == Stream || len(r.Elements) == 0 && !r.Continued:
+		j.held = r
+		return nil
+	}
+	for rest, continued := r.Elements, r.Continued; len(rest) > 0; continued = true {
+		part, n := *r, min(len(rest), partElements)
+		part.Elements, part.Continued, rest = rest[:n], continued, rest[n:]
+		if err := j.emit(&part); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (j *joiner) flush() error {
+	r := j.held
+	switch j.held = nil; {
+	case r == nil:
+		return nil
+	case r.Type == Stream:
+		return j.emit(r)
+	case r.versioned: // a node wrote it, as the last fields of a hash expired
+		return nil
+	}
+	return r.Fail(errors.New(`"elements" is missing or empty`))
+}

@@ -1,0 +1,65 @@
+package dumpfile
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// describe returns the line and name of each record.
+func describe(file string) (found []string, err error) {
+	err = Each(strings.NewReader(file), func(r *Record) (err error) {
+		found = append(found, fmt.Sprintf("%d %s", r.Line, r.Name))
+		if r.Type == Stream || r.Type == Library {
+			_, err = r.Entry()
+		}
+		return err
+	})
+	return found, err
+}
+
+func TestEditedFilesAreRead(t *testing.T) {
+	const a, b = `{"key":"a","value":"1"}`, `{"db":2,"key":"","type":"hash","elements":[{"name":"","value":""}]}`
+	const stream = `{"key":"s","type":"stream","elements":[{"name":"%d-1","fields":[{"name":"f","value":"v"}]}],"continued":%t}` + "\n"
+	for file, want := range map[string]string{
+		"\n" + a + "\r\n  \n" + b + "\n\n":                                          `2 key a, 4 key "" of database 2`,
+		"[\n  " + a + ",\n  " + b + "\n]\n":                                         `2 key a, 3 key "" of database 2`,
+		"\xef\xbb\xbf" + a:                                                          "1 key a",
+		"{\n\"key\": \"a\",\n\"value\": \"\"\n}\n" + a:                              "1 key a, 5 key a",
+		`{"key":"a","value":"","version":5.0} {"key":"b","value":"","version":"5"}`: "1 key a, 1 key b",
+		fmt.Sprintf(stream+stream, 1, false, 2, true) + a:                           "1 key s, 3 key a",
+		`{"key":"l","type":"list","elements":[` + strings.Repeat(`{"value":""},`, partElements) + `{"value":""}]}`: "1 key l, 1 key l",
+	} {
+		found, err := describe(file)
+		require.NoError(t, err, "%.200s", file)
+		require.Equal(t, want, strings.Join(found, ", "))
+	}
+}
+
+func TestBadFilesAreRefused(t *testing.T) {
+	const a = `{"key":"a","value":"1"}` + "\n"
+	for _, c := range [][2]string{
+		{"", "the file is empty"},
+		{" \n[]\n", "the file is empty"},
+		{a + `{"key":"b","val`, "line 2 is not a dump record: the file ends in the middle"},
+		{"[" + a, "the file ends in the middle"},
+		{a + "]", "line 2 is not a dump record"},
+		{a + "\nSET a 1", "line 3 is not a dump record"},
+		{a + `{"key":"b","value":1}`, `line 2 is not a dump record: "value" cannot be this JSON number`},
+		{"{\"key\":\"\xe4\",\"value\":\"\"}", "not valid UTF-8"},
+		{a + `{"key":"z","type":"sorted_set","elements":[{"name":"a","score":null}]}`, `line 2, key z: element 1: "score" is missing`},
+		{`{"key":"h","type":"hash","elements":[{"value":"Ann"}]}`, `line 1, key h: element 1: "name" is missing`},
+		{`{"key":"h","type":"set","elements":[{"member":"a"}]}`, `unknown field "member"`},
+		{`{"key":"h","type":"set"}`, `"elements" is missing`},
+		{`{"key":"\u001b","value":"","expires":"soon"}`, `key \x1b: "expires" is "soon"`},
+		{`{"db":16,"key":"a","value":""}`, `"db" is 16`},
+		{`{"key":"s","type":"stream","continued":true}`, "does not follow"},
+		{`{"key":"s","type":"stream","stream":{"groups":[{"name":"g"}]}}`, `group 1: "lastDeliveredId" is ""`},
+		{`{"library":"l","code":"return 1"}`, "must begin with #!lua"},
+	} {
+		_, err := describe(c[0])
+		require.ErrorContains(t, err, c[1], c[0])
+	}
+}
