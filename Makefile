@@ -123,7 +123,7 @@ generate: build ## Renew the generated code, the CRD, the manager's role, the Op
 	go run ./hack/reference bin
 	go run ./hack/mutate -doc docs/inside/mutants.md
 
-golden: ## Write the golden files of a new format with this build: GENERATION=9
+golden: ## Write the golden files of a new format with this build: GENERATION=10
 	go test $$(git ls-files '*/golden_test.go' | grep ^internal/kv/ | xargs dirname | sed 's|^|./|') -count=1 -run 'OfAll|OfThisProtocol|NoField' -args -golden '$(GENERATION)'
 
 clean: ## Delete what was built here; the machine's cache of tools stays

@@ -17,7 +17,7 @@ type Rules struct {
 	// then have always been. If nil, only keys of one slot are known to be together.
 	Partition func(key string) uint32
 	// ExpiryIsFinal forbids that a key which one operation saw expired is there for a later one. It cannot hold where
-	// the clocks of nodes differ.
+	// the clocks of nodes differ, and the partitions of a transaction each judge expiry at their own time.
 	ExpiryIsFinal bool
 }
 

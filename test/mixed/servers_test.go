@@ -61,7 +61,7 @@ func TestClustersFitTheModel(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			nodes := startCluster(t, localcluster.Options{Nodes: c.nodes, Partitions: c.partitions, Binary: binary})
 			partition := func(key string) uint32 { return ring.Partition(ring.Slot([]byte(key)), c.partitions) }
-			run(t, *budget/time.Duration(len(shapes)), nodes, mixed.Rules{Partition: partition, ExpiryIsFinal: true})
+			run(t, *budget/time.Duration(len(shapes)), nodes, mixed.Rules{Partition: partition, ExpiryIsFinal: c.partitions == 1})
 		})
 	}
 }

@@ -12,8 +12,8 @@ import (
 // is no such key, or if it has expired, also field by field.
 func (c *Context) Item(key []byte) store.Item {
 	it, _ := c.Store.Get(key)
-	if c.inFlightSince != 0 {
-		c.checkExpiry(it)
+	if c.inFlightSince != 0 || c.checkLocks {
+		c.checkExpiry(key, it)
 	}
 	if it.Expired(c.Now) || keyspace.IsOver(c.Store, it, c.Now) {
 		return store.Item{}
@@ -21,16 +21,15 @@ func (c *Context) Item(key []byte) store.Item {
 	return it
 }
 
-// checkExpiry makes a read wait if it finds something expired that a write in flight may still find alive. That write
-// could extend the key's life, and the key would then come back after the read has reported it gone.
-func (c *Context) checkExpiry(it store.Item) {
-	switch {
-	case c.inFlightSince >= c.Now:
-	case it.Expired(c.Now):
-		c.metLock = c.metLock || !it.Expired(c.inFlightSince)
-	case it.Kind == store.Hash:
-		c.metLock = c.metLock || it.Due() != 0 && it.Due() < c.Now
+// checkExpiry makes a read wait if it finds something expired that a write in flight, or the transaction that has locked the key,
+// may have found alive. Either could extend the key's life, and the key would come back after the read has reported it gone.
+func (c *Context) checkExpiry(key []byte, it store.Item) {
+	expired := it.Expired(c.Now)
+	if !expired && (it.Kind != store.Hash || it.Due() == 0 || it.Due() >= c.Now) {
+		return
 	}
+	inFlight := c.inFlightSince != 0 && c.inFlightSince < c.Now && !it.Expired(c.inFlightSince)
+	c.metLock = c.metLock || inFlight || c.checkLocks && IsLocked(c.Store, key, nil)
 }
 
 // item returns what a key holds if it is of that kind, or does not exist.
@@ -49,9 +48,7 @@ func (c *Context) String(key []byte, r *Reply) (it store.Item, ok bool) {
 	it, _ = c.Store.Get(key)
 	switch {
 	case it.Expired(c.Now):
-		if c.inFlightSince != 0 {
-			c.checkExpiry(it)
-		}
+		c.checkExpiry(key, it)
 		it = store.Item{}
 	case it.Kind != store.String:
 		return c.item(key, store.String, r)

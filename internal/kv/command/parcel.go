@@ -16,16 +16,18 @@ var errGathered = "ERR the values of these keys have more than " + strconv.Itoa(
 var packSpec = &Spec{
 	Name: "ringkv.pack", Arity: -2, Format: 4, Flags: ReadOnly | Internal | Inner, Scope: Keys, KeySpecs: AllKeys(1, KeyRO), Merge: MergeConcat,
 	Run: func(c *Context, args [][]byte, r *Reply) {
-		bytes := int64(0)
+		// Expiry is judged here and now. The commands run with the time at which their transaction began, which may be earlier.
+		bytes, live := int64(0), make([][]byte, 0, len(args)-1)
 		for _, key := range args[1:] {
-			it, _ := c.Store.Get(key)
-			bytes += c.Store.SizeOf(key, it)
+			if it := c.Item(key); it.Exists() {
+				bytes, live = bytes+c.Store.SizeOf(key, it), append(live, key)
+			}
 		}
 		if bytes > MaxGathered {
 			r.Error(errGathered)
 			return
 		}
-		r.Bulk(c.Store.Pack(args[1:]))
+		r.Bulk(c.Store.Pack(live))
 	},
 }
 

@@ -113,6 +113,19 @@ func TestPipelinedWritesDoNotOvertakeOneThatWaitsForALock(t *testing.T) {
 	}
 }
 
+// A transaction keeps the time at which it began through its retries, but must not find keys that have expired since.
+func TestARetriedTransactionDoesNotSeeExpiredKeys(t *testing.T) {
+	t.Parallel()
+	s := startSpreading(t, 1, 4, 1)[0]
+	r := s.node.replica(s.node.view.Load().router.Partition(ring.Slot([]byte("a"))))
+	r.Store().Lock()
+	r.Store().Set([]byte("a"), []byte("v"), 2000) // expired, and not deleted yet
+	r.Store().Unlock()
+	c := s.newCall("COPY", "a", "b")
+	(&together{node: s.node, call: c, now: 1000, due: s.node.clock.Monotonic() + patience.Nanoseconds(), done: func() {}}).begin()
+	require.Equal(t, ":0\r\n", string(c.Wait()))
+}
+
 // A partition that has just split refuses the steps of a transaction that was planned before.
 func TestCrossPartitionReadsRetryWhenAPartitionRefusesThem(t *testing.T) {
 	t.Parallel()
