@@ -15,6 +15,7 @@ func TestEveryMetricIsInTheManual(t *testing.T) {
 	var served []string
 	for _, of := range []struct{ file, name, prefix string }{
 		{"internal/kv/node/metrics.go", `desc\("([a-z_]+)"`, "ringkv_"},
+		{"internal/kv/node/metrics_budget.go", `desc\("([a-z_]+)"`, "ringkv_"},
 		{"internal/kv/resp/metrics.go", `NewDesc\("(ringkv_[a-z_]+)"`, ""},
 		{"internal/kv/resp/metrics_login.go", `NewDesc\("(ringkv_[a-z_]+)"`, ""},
 		{"internal/kv/rpc/metrics.go", `Name: "(ringkv_[a-z_]+)"`, ""},
