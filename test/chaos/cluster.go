@@ -61,6 +61,7 @@ type chaos struct {
 type stateKey struct {
 	partition uint32
 	revision  uint64
+	metadata  string
 }
 
 func (c *chaos) now() time.Duration { return time.Since(c.began) }
@@ -274,7 +275,7 @@ func (c *chaos) partitions() uint32 {
 func (c *chaos) compare(ctx context.Context) string {
 	apart := ""
 	for p := range c.partitions() {
-		seen := map[uint64]int{}
+		seen := map[stateKey]int{}
 		for _, m := range c.list() {
 			s, err := m.admin.PartitionState(ctx, p)
 			if err != nil {
@@ -283,9 +284,9 @@ func (c *chaos) compare(ctx context.Context) string {
 			if s.Replica == 0 || s.State != cluster.ReplicaRunning {
 				continue
 			}
-			seen[s.Revision]++
+			k := stateKey{p, s.Revision, s.MetadataHash}
+			seen[k]++
 			c.mu.Lock()
-			k := stateKey{p, s.Revision}
 			was, known := c.states[k]
 			c.states[k] = s.Hash
 			if known {
@@ -297,7 +298,7 @@ func (c *chaos) compare(ctx context.Context) string {
 			}
 		}
 		if len(seen) != 1 {
-			apart = fmt.Sprintf("partition %d is at the revisions %v (count of copies)", p, seen)
+			apart = fmt.Sprintf("partition %d has the revisions and metadata hashes %v (count of replicas)", p, seen)
 		}
 	}
 	return apart

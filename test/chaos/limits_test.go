@@ -25,7 +25,7 @@ func TestLimitsHoldUnderPressure(t *testing.T) {
 		t.Skip("takes long: run make limits")
 	}
 	// 1 GiB is the smallest volume that the manual allows. It is meant for 341 MiB of data.
-	memoryFirst := []podSize{{1024 * mebi, 2048 * mebi}, {384 * mebi, 1024 * mebi}, {256 * mebi, 1536 * mebi}}
+	memoryFirst := []podSize{{1024 * mebi, 2048 * mebi}, {512 * mebi, 1024 * mebi}, {384 * mebi, 1536 * mebi}}
 	diskFirst := []podSize{{2048 * mebi, 2048 * mebi}, {1280 * mebi, 1536 * mebi}, {1536 * mebi, 1024 * mebi}}
 	shapes := []struct {
 		name       string

@@ -95,6 +95,9 @@ func (g *generator) watchedTransaction() [][]*operation {
 }
 
 func (g *generator) plain(command []string) *operation {
+	if command[0] == "DEL" || command[0] == "EXISTS" {
+		command = command[:2] // with several keys they are atomic only in a transaction or script
+	}
 	return &operation{client: g.client, calls: []*call{{commands: [][]string{command}}}}
 }
 
@@ -105,11 +108,7 @@ func (g *generator) operation() *operation {
 	case g.chance(p.scripts):
 		return &operation{client: g.client, calls: []*call{g.script(g.chance(p.reads))}}
 	default:
-		command := g.command(g.chance(p.reads), g.chance(p.blocking))
-		if command[0] == "DEL" || command[0] == "EXISTS" {
-			command = command[:2] // with several keys they are atomic only in a transaction or script
-		}
-		return g.plain(command)
+		return g.plain(g.command(g.chance(p.reads), g.chance(p.blocking)))
 	}
 }
 

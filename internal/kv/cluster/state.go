@@ -14,6 +14,9 @@ type StateStatus struct {
 	State    ReplicaState `json:"state,omitempty"`
 	Revision uint64       `json:"revision,omitempty"` // raised by every write that was applied
 	Hash     string       `json:"hash,omitempty"`     // of all keys, values, versions and expiry times: 16 hexadecimal digits
+	// MetadataHash covers the part of the state that changes without a new revision, such as scripts and transaction locks.
+	// Hash includes it, so only states with the same Revision and MetadataHash must have the same Hash.
+	MetadataHash string `json:"metadataHash,omitempty"`
 }
 
 // StateInspector is what a node can say about its copy of a partition: *node.Node
