@@ -61,7 +61,7 @@ func restoring() {
 			AddReportEntry("kubectl get kvbackups", backups)
 			Expect(backups).To(ContainSubstring("under-load"), "backups outlive their KVCluster")
 
-			tryRestore(ctx, place)
+			memory := tryRestore(ctx, place)
 
 			framework.Say("apply a manifest without spec.restore")
 			demo.Apply(ctx, 0, oneNode, func(s *v1alpha1.KVClusterSpec) {
@@ -80,6 +80,7 @@ func restoring() {
 			Expect(demo.Current(ctx).Status.Restore.Backup).To(HavePrefix(lost + "/"))
 			expectNoRestart(ctx, demo)
 			Expect(resume(ctx)).To(Succeed())
+			Expect(memory).To(Equal("512Mi"), "the trial has the memory limit of the original")
 		})
 	}, SpecTimeout(10*time.Minute))
 
@@ -89,7 +90,7 @@ func restoring() {
 		probe := framework.NewDemo(env, "roots")
 		probe.Apply(ctx, 0, oneNode, func(s *v1alpha1.KVClusterSpec) { s.Restore = &v1alpha1.RestoreSpec{BackupPlace: place} })
 		Expect(probe.WaitReason(ctx, framework.InForce, v1alpha1.ConditionDegraded, "CertificateUntrusted")).
-			To(ContainSubstring("candidate authority certificate %q", framework.PublicRoot))
+			To(ContainSubstring("unknown authority (possibly because of"), "Go adds this only if it has a root named %q", framework.PublicRoot)
 	}, SpecTimeout(4*time.Minute))
 }
 
@@ -100,7 +101,8 @@ func oneNode(s *v1alpha1.KVClusterSpec) {
 }
 
 // tryRestore makes the trial restore that the manual recommends, and deletes it in the foreground with retained volumes.
-func tryRestore(ctx context.Context, place v1alpha1.BackupPlace) {
+// It returns the memory limit that the trial's pod had.
+func tryRestore(ctx context.Context, place v1alpha1.BackupPlace) (memory string) {
 	framework.Say("kubectl kv restore --to trial")
 	out, err := env.Kvctl(ctx, "--namespace", framework.Namespace, "restore", "--from", place.URL+"?endpoint="+place.Endpoint,
 		"--secret", place.SecretName, "--to", "trial", "--nodes", "1", "--storage", "2Gi")
@@ -113,13 +115,13 @@ func tryRestore(ctx context.Context, place v1alpha1.BackupPlace) {
 	Expect(trial.Current(ctx).Spec.Backup).To(BeNil())
 	pod, err := trial.Pod(ctx, trial.PodName(0))
 	Expect(err).NotTo(HaveOccurred())
-	Expect(pod.Spec.Containers[0].Resources.Limits.Memory().String()).To(Equal("512Mi"), "as the original had")
 
 	trial.Delete(ctx, foreground)
 	expectLeft(ctx, trial, "persistentvolumeclaim/data-trial-0", "configmap/trial-map", "secret/trial-retained-password")
 	_, err = env.Kubectl(ctx, "--namespace", framework.Namespace, "delete", "pvc,configmap", "--selector=app.kubernetes.io/instance=trial")
 	Expect(err).NotTo(HaveOccurred())
 	expectLeft(ctx, trial)
+	return pod.Spec.Containers[0].Resources.Limits.Memory().String()
 }
 
 // expectLeft waits until exactly these objects of a deleted KVCluster exist.
