@@ -29,7 +29,7 @@ type Backups struct {
 	// Verify is how often the newest backup is read back.
 	Verify VerifyInterval `json:"verify,omitempty"`
 	// Spec is an opaque description of the cluster, such as its KVCluster spec. Every backup records it: see FoundBackup.Spec.
-	Spec string `json:"spec,omitempty"`
+	Spec string `json:"spec,omitempty" display:"-"`
 	// Identity is recorded in every backup, so that people can tell the clusters in a location apart.
 	Identity Identity `json:"identity,omitzero"`
 }
@@ -182,7 +182,7 @@ type FoundBackup struct {
 	Restore Restore `json:"restore"`
 	Backup  Backup  `json:"backup"`
 	// Spec is the Backups.Spec that the cluster had when the backup was taken.
-	Spec string `json:"spec,omitempty"`
+	Spec string `json:"spec,omitempty" display:"-"`
 	// None answers RestoreWish.IfExists: there is nothing to restore, and the other fields are empty.
 	None bool `json:"none,omitempty"`
 }

@@ -258,14 +258,17 @@ func (e *remote) Unwrap() error { return e.kind }
 // terminals.
 const maxText = 256
 
-// showable makes all texts of an answer such that people can be shown them.
+// showable makes all texts of an answer such that people can be shown them. Fields with the tag `display:"-"` are
+// data for programs, and stay as they are.
 func showable(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Pointer:
 		showable(v.Elem()) // of nil it is the zero Value, of kind Invalid
 	case reflect.Struct:
 		for i := range v.NumField() {
-			showable(v.Field(i))
+			if v.Type().Field(i).Tag.Get("display") != "-" {
+				showable(v.Field(i))
+			}
 		}
 	case reflect.Slice:
 		for i := range v.Len() {

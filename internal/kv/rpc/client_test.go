@@ -58,3 +58,17 @@ func TestTextsOfNodesAreShortAndPrintable(t *testing.T) {
 	require.Equal(t, strings.Repeat("é", 126)+"...", got.Problems[1])
 	require.Equal(t, "a?b", got.Replicas[0].Reason)
 }
+
+func TestTheSpecOfABackupArrivesComplete(t *testing.T) {
+	spec := strings.Repeat("x", 4*maxText)
+	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = w.Write([]byte(`{"spec":"` + spec + `","backup":{"name":"` + spec + `"}}`))
+	}))
+	defer srv.Close()
+	client := NewClient(strings.TrimPrefix(srv.URL, "http://"))
+	defer client.Close()
+	found, err := client.FindBackup(t.Context(), cluster.RestoreWish{})
+	require.NoError(t, err)
+	require.Equal(t, spec, found.Spec)
+	require.Len(t, found.Backup.Name, maxText)
+}
