@@ -30,5 +30,5 @@ func resting() {
 			Expect(err).NotTo(HaveOccurred())
 			Expect(framework.Changes(versions, now)).To(BeEmpty(), "objects that changed in %s", framework.Quiet.Limit)
 		})
-	}, SpecTimeout(5*time.Minute))
+	}, SpecTimeout(7*time.Minute))
 }

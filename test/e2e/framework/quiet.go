@@ -117,6 +117,10 @@ func Changes[T comparable](before, after map[string]T) []string {
 	return changes
 }
 
+// firstPodSync is the age by which a kubelet has done the first periodic sync of a pod, which may patch its status: the
+// period is a minute, with up to half as much jitter, and begins when the pod has started.
+const firstPodSync = 110 * time.Second
+
 // WaitSettled waits until what earlier scenarios have left to do is done, volumes
 // that are still being deleted for instance: ten seconds without a write, and every
 // pod's status says that it runs. A kubelet may notice that a minute after the pod does,
@@ -131,7 +135,7 @@ func (e *Environment) WaitSettled(ctx context.Context) {
 	}
 	var before map[string]int
 	settled := Settled
-	settled.Poll = 10 * time.Second
+	settled.Poll, settled.Limit = 10*time.Second, settled.Limit+firstPodSync
 	Within(ctx, settled, func(g gomega.Gomega) {
 		last := before
 		now, err := e.Writes(ctx)
@@ -144,6 +148,7 @@ func (e *Environment) WaitSettled(ctx context.Context) {
 			g.Expect(e.Client.List(ctx, &pods, client.InNamespace(namespace))).To(gomega.Succeed())
 			for _, p := range pods.Items {
 				g.Expect(ready(&p)).To(gomega.BeTrue(), "%s is ready, as its kubelet sees it", p.Name)
+				g.Expect(time.Since(p.CreationTimestamp.Time)).To(gomega.BeNumerically(">", firstPodSync), "age of %s", p.Name)
 			}
 		}
 	})
