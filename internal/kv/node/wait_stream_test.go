@@ -69,11 +69,7 @@ func TestEachGroupGetsAnEntryOnce(t *testing.T) {
 		for range keys {
 			args = append(args, ">")
 		}
-		defer func() {
-			for now := time.Now().UnixMilli(); time.Now().UnixMilli() == now; { // the next one begins later
-				time.Sleep(100 * time.Microsecond)
-			}
-		}()
+		defer func() { laterThan(time.Now().UnixMilli()) }() // the next one begins later
 		return s.blocked(args...)
 	}
 	first, second, other := wait(seats[1], "g", "1", a), wait(seats[0], "g", "2", a), wait(seats[1], "h", "3", a)
