@@ -346,8 +346,8 @@ linters:
           deny: *ours
         load:
           list-mode: lax
-          files: ["**/internal/load/**"]
-          allow: [github.com/ringkv/ringkv/internal/load, github.com/ringkv/ringkv/internal/respclient]
+          files: ["**/internal/kvctl/load/**"]
+          allow: [github.com/ringkv/ringkv/internal/kvctl/load, github.com/ringkv/ringkv/internal/respclient]
           deny: *ours
         respclient:
           list-mode: lax
@@ -356,30 +356,30 @@ linters:
           deny: *ours
         respcluster:
           list-mode: lax
-          files: ["**/internal/respcluster/**"]
+          files: ["**/internal/kvctl/respcluster/**"]
           allow:
-            - github.com/ringkv/ringkv/internal/respcluster
+            - github.com/ringkv/ringkv/internal/kvctl/respcluster
             - github.com/ringkv/ringkv/internal/respclient
             - github.com/ringkv/ringkv/internal/kv/ring
           deny: *ours
         dumpfile:
           list-mode: lax
-          files: ["**/internal/dumpfile/**"]
+          files: ["**/internal/kvctl/dumpfile/**"]
           allow:
-            - github.com/ringkv/ringkv/internal/escape
+            - github.com/ringkv/ringkv/internal/kvctl/escape
             - github.com/ringkv/ringkv/internal/kv/keyspace # a stream is built in memory
             - github.com/ringkv/ringkv/internal/kv/rdb
             - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/kv/rpc # the JSON of the HTTP API
             - github.com/ringkv/ringkv/internal/kv/store
           deny: *ours
-        takeover:
+        redisimport:
           list-mode: lax
-          files: ["**/internal/takeover/**"]
+          files: ["**/internal/kvctl/redisimport/**"]
           allow:
-            - github.com/ringkv/ringkv/internal/takeover
+            - github.com/ringkv/ringkv/internal/kvctl/redisimport
             - github.com/ringkv/ringkv/internal/respclient
-            - github.com/ringkv/ringkv/internal/respcluster
+            - github.com/ringkv/ringkv/internal/kvctl/respcluster
             - github.com/ringkv/ringkv/internal/units
             - github.com/ringkv/ringkv/internal/kv/catalog # an append-only file is executed
             - github.com/ringkv/ringkv/internal/kv/command
@@ -392,11 +392,11 @@ linters:
           deny: *ours
         target:
           list-mode: lax
-          files: ["**/internal/target/**"]
+          files: ["**/internal/ops/target/**"]
           allow:
-            - github.com/ringkv/ringkv/internal/target
+            - github.com/ringkv/ringkv/internal/ops/target
             - github.com/ringkv/ringkv/internal/units
-            - github.com/ringkv/ringkv/internal/localcluster
+            - github.com/ringkv/ringkv/internal/kvctl/localcluster
             - github.com/ringkv/ringkv/internal/pki
             - github.com/ringkv/ringkv/internal/kv/access
             - github.com/ringkv/ringkv/internal/kv/cluster
@@ -410,8 +410,8 @@ linters:
           deny: *ours
         escape:
           list-mode: lax
-          files: ["**/internal/escape/**"]
-          allow: [github.com/ringkv/ringkv/internal/escape]
+          files: ["**/internal/kvctl/escape/**"]
+          allow: [github.com/ringkv/ringkv/internal/kvctl/escape]
           deny: *ours
         units:
           list-mode: lax
@@ -421,16 +421,16 @@ linters:
           deny: *ours
         shell:
           list-mode: lax
-          files: ["**/internal/shell/**"]
+          files: ["**/internal/kvctl/shell/**"]
           allow:
-            - github.com/ringkv/ringkv/internal/shell
+            - github.com/ringkv/ringkv/internal/kvctl/shell
           deny: *ours
         doctor:
           list-mode: lax
-          files: ["**/internal/doctor/**"]
+          files: ["**/internal/ops/doctor/**"]
           allow:
-            - github.com/ringkv/ringkv/internal/doctor
-            - github.com/ringkv/ringkv/internal/target
+            - github.com/ringkv/ringkv/internal/ops/doctor
+            - github.com/ringkv/ringkv/internal/ops/target
             - github.com/ringkv/ringkv/internal/kv/cluster
             - github.com/ringkv/ringkv/internal/kv/coordinator
             - github.com/ringkv/ringkv/internal/units
@@ -440,30 +440,30 @@ linters:
           files: ["**/internal/console/**", "!$test"]
           allow:
             - github.com/ringkv/ringkv/internal/console
-            - github.com/ringkv/ringkv/internal/doctor
-            - github.com/ringkv/ringkv/internal/forecast
-            - github.com/ringkv/ringkv/internal/ringview
-            - github.com/ringkv/ringkv/internal/target
+            - github.com/ringkv/ringkv/internal/ops/doctor
+            - github.com/ringkv/ringkv/internal/ops/forecast
+            - github.com/ringkv/ringkv/internal/ops/ringview
+            - github.com/ringkv/ringkv/internal/ops/target
             - github.com/ringkv/ringkv/internal/kv/cluster
             - github.com/ringkv/ringkv/internal/kv/coordinator # the form in which a target has the map
             - github.com/ringkv/ringkv/internal/units
           deny: *ours
         keytrace:
           list-mode: lax
-          files: ["**/internal/keytrace/**"]
+          files: ["**/internal/kvctl/keytrace/**"]
           allow:
-            - github.com/ringkv/ringkv/internal/keytrace
-            - github.com/ringkv/ringkv/internal/target
+            - github.com/ringkv/ringkv/internal/kvctl/keytrace
+            - github.com/ringkv/ringkv/internal/ops/target
             - github.com/ringkv/ringkv/internal/kv/cluster
             - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/respclient
           deny: *ours
         forecast:
           list-mode: lax
-          files: ["**/internal/forecast/**"]
+          files: ["**/internal/ops/forecast/**"]
           allow:
-            - github.com/ringkv/ringkv/internal/forecast
-            - github.com/ringkv/ringkv/internal/target
+            - github.com/ringkv/ringkv/internal/ops/forecast
+            - github.com/ringkv/ringkv/internal/ops/target
             - github.com/ringkv/ringkv/internal/kv/cluster
             - github.com/ringkv/ringkv/internal/kv/coordinator
             - github.com/ringkv/ringkv/internal/kv/ring
@@ -471,42 +471,42 @@ linters:
           deny: *ours
         ringview:
           list-mode: lax
-          files: ["**/internal/ringview/**"]
+          files: ["**/internal/ops/ringview/**"]
           allow:
-            - github.com/ringkv/ringkv/internal/ringview
-            - github.com/ringkv/ringkv/internal/target
+            - github.com/ringkv/ringkv/internal/ops/ringview
+            - github.com/ringkv/ringkv/internal/ops/target
             - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/units
           deny: *ours
         bench:
           list-mode: lax
-          files: ["**/internal/bench/**"]
+          files: ["**/internal/kvctl/bench/**"]
           allow:
-            - github.com/ringkv/ringkv/internal/bench
+            - github.com/ringkv/ringkv/internal/kvctl/bench
             - github.com/ringkv/ringkv/internal/kv/ring # what slot a key is in
             - github.com/ringkv/ringkv/internal/respclient
-            - github.com/ringkv/ringkv/internal/respcluster
-            - github.com/ringkv/ringkv/internal/svg
+            - github.com/ringkv/ringkv/internal/kvctl/respcluster
+            - github.com/ringkv/ringkv/internal/kvctl/svg
             - github.com/ringkv/ringkv/internal/units
           deny: *ours
         svg:
           list-mode: lax
-          files: ["**/internal/svg/**"]
+          files: ["**/internal/kvctl/svg/**"]
           allow:
-            - github.com/ringkv/ringkv/internal/svg
+            - github.com/ringkv/ringkv/internal/kvctl/svg
           deny: *ours
         nodemetrics:
           list-mode: lax
-          files: ["**/internal/nodemetrics/**"]
+          files: ["**/internal/kvctl/nodemetrics/**"]
           allow:
-            - github.com/ringkv/ringkv/internal/nodemetrics
+            - github.com/ringkv/ringkv/internal/kvctl/nodemetrics
             - github.com/ringkv/ringkv/internal/respclient # who logs in
           deny: *ours
         localcluster:
           list-mode: lax
-          files: ["**/internal/localcluster/**"]
+          files: ["**/internal/kvctl/localcluster/**"]
           allow:
-            - github.com/ringkv/ringkv/internal/localcluster
+            - github.com/ringkv/ringkv/internal/kvctl/localcluster
             - github.com/ringkv/ringkv/internal/pki
             - github.com/ringkv/ringkv/internal/kv/cluster
             - github.com/ringkv/ringkv/internal/kv/coordinator

@@ -84,7 +84,7 @@ console-packages: # what checks the console's JavaScript
 	  npm ci --prefix build/console --no-audit --no-fund --ignore-scripts || { rm -f build/console/package-lock.json; exit 1; }; }
 
 test-race: ## Run the data path's tests under the race detector, the long ones shortened
-	CGO_ENABLED=1 go test -race -short -timeout 20m ./internal/kv/... ./internal/load/...
+	CGO_ENABLED=1 go test -race -short -timeout 20m ./internal/kv/... ./internal/kvctl/load/...
 
 lint: console-packages ## Check style, common mistakes and the allowed import directions
 	@linter=$$(hack/tool golangci-lint) && "$$linter" run

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/keytrace"
+	"github.com/ringkv/ringkv/internal/kvctl/keytrace"
+	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
-	"github.com/ringkv/ringkv/internal/target"
 )
 
 // apiPatience is how long a request is sent again to one node after the other.

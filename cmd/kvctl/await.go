@@ -7,7 +7,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/target"
+	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/keytrace"
+	"github.com/ringkv/ringkv/internal/kvctl/keytrace"
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/internal/units"
 )

@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringkv/ringkv/internal/load"
-	"github.com/ringkv/ringkv/internal/localcluster"
-	"github.com/ringkv/ringkv/internal/target"
+	"github.com/ringkv/ringkv/internal/kvctl/load"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
+	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
 type demoFlags struct {

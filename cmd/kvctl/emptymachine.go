@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringkv/ringkv/internal/target"
+	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
 func newEmptyMachineCommand(s *session) *cobra.Command {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/keytrace"
+	"github.com/ringkv/ringkv/internal/kvctl/keytrace"
 )
 
 func TestWhoStopsACommandHearsWhatMatters(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
+	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
-	"github.com/ringkv/ringkv/internal/takeover"
-	"github.com/ringkv/ringkv/internal/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -123,11 +123,11 @@ func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name
 // receiveFile copies the reply to SYNC, converting it if it is for Valkey.
 func receiveFile(conn *respclient.Conn, to io.Writer, valkey bool) error {
 	if !valkey {
-		return takeover.Receive(conn.Stream(), to)
+		return redisimport.Receive(conn.Stream(), to)
 	}
 	in, out := io.Pipe()
 	defer in.Close()
-	go func() { out.CloseWithError(takeover.Receive(conn.Stream(), out)) }()
+	go func() { out.CloseWithError(redisimport.Receive(conn.Stream(), out)) }()
 	return rdb.ConvertForValkey(to, in)
 }
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/target"
+	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
 

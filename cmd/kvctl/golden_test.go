@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/target"
-	"github.com/ringkv/ringkv/internal/target/targettest"
+	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 )
 
 var took = regexp.MustCompile(`after [0-9a-zµ.]+\n`)

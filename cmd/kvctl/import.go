@@ -15,15 +15,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringkv/ringkv/internal/kv/rdb"
-	"github.com/ringkv/ringkv/internal/respcluster"
-	"github.com/ringkv/ringkv/internal/takeover"
-	"github.com/ringkv/ringkv/internal/target"
+	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
+	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
+	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
 // importFlags say what of a source goes into the cluster.
 type importFlags struct {
-	rules     takeover.Rules
+	rules     redisimport.Rules
 	prefixes  []string
 	skipDBs   []int
 	skipTypes []string
@@ -37,12 +37,12 @@ type importFlags struct {
 	authorities           string
 }
 
-// typesToSkip are what takeover.TypeOf returns.
+// typesToSkip are what redisimport.TypeOf returns.
 var typesToSkip = []string{
 	"string", "hash", "list", "set", "zset", "stream", "module", "array", "function", "script", "expiring-set", "path-hash",
 }
 
-// unknownType matches what takeover.TypeOf returns for the types of newer servers.
+// unknownType matches what redisimport.TypeOf returns for the types of newer servers.
 var unknownType = regexp.MustCompile(`^type-\d+$`)
 
 func newImportCommand(s *session) *cobra.Command {
@@ -131,7 +131,7 @@ func (f *importFlags) open(cmd *cobra.Command, s *session, from string) error {
 	}
 	var size received
 	done := showProgress(cmd.ErrOrStderr(), func() string { return "reading " + from + ": " + units.Bytes(uint64(size.Load())) })
-	source, err := takeover.Open(from, io.TeeReader(cmd.InOrStdin(), &size))
+	source, err := redisimport.Open(from, io.TeeReader(cmd.InOrStdin(), &size))
 	if done(); err != nil {
 		return err
 	}
@@ -140,7 +140,7 @@ func (f *importFlags) open(cmd *cobra.Command, s *session, from string) error {
 }
 
 // transfer looks at a source and, if all fits, writes it into the cluster.
-func (f *importFlags) transfer(cmd *cobra.Command, s *session, from string, source takeover.Source) error {
+func (f *importFlags) transfer(cmd *cobra.Command, s *session, from string, source redisimport.Source) error {
 	found, err := f.check(cmd, from, source)
 	if err != nil {
 		return err
@@ -158,7 +158,7 @@ func (f *importFlags) transfer(cmd *cobra.Command, s *session, from string, sour
 	if err := s.mayNumber(cmd.Context(), found); err != nil {
 		return err
 	}
-	loader := &takeover.Loader{Rules: f.rules, Replace: f.replace}
+	loader := &redisimport.Loader{Rules: f.rules, Replace: f.replace}
 	if err := loader.Open(cmd.Context(), options); err != nil {
 		return err
 	}
@@ -166,10 +166,10 @@ func (f *importFlags) transfer(cmd *cobra.Command, s *session, from string, sour
 }
 
 // check tells what a source has. It is an error if something does not fit.
-func (f *importFlags) check(cmd *cobra.Command, from string, source takeover.Source) (*takeover.Findings, error) {
+func (f *importFlags) check(cmd *cobra.Command, from string, source redisimport.Source) (*redisimport.Findings, error) {
 	out := forPeople(cmd.OutOrStdout())
 	done := showProgress(cmd.ErrOrStderr(), byteProgress("looking through "+from, source))
-	found, err := takeover.Check(cmd.Context(), source, &f.rules)
+	found, err := redisimport.Check(cmd.Context(), source, &f.rules)
 	done()
 	if errors.Is(err, rdb.ErrUnknownType) {
 		return nil, fmt.Errorf("%w. With --scan, a running server's other keys can be imported", err)
@@ -189,7 +189,7 @@ func (f *importFlags) check(cmd *cobra.Command, from string, source takeover.Sou
 }
 
 // mayNumber is an error if there are keys for databases above 0 and the cluster has none.
-func (s *session) mayNumber(ctx context.Context, found *takeover.Findings) error {
+func (s *session) mayNumber(ctx context.Context, found *redisimport.Findings) error {
 	if !found.Numbered {
 		return nil
 	}
@@ -202,7 +202,7 @@ func (s *session) mayNumber(ctx context.Context, found *takeover.Findings) error
 }
 
 // load writes everything that was found.
-func (f *importFlags) load(cmd *cobra.Command, loader *takeover.Loader, source takeover.Source, found *takeover.Findings) error {
+func (f *importFlags) load(cmd *cobra.Command, loader *redisimport.Loader, source redisimport.Source, found *redisimport.Findings) error {
 	began := time.Now()
 	done := showProgress(cmd.ErrOrStderr(), countProgress(loader, found.Taken))
 	err := loader.Load(source)
@@ -215,7 +215,7 @@ func (f *importFlags) load(cmd *cobra.Command, loader *takeover.Loader, source t
 }
 
 // tellFindings prints what a source has.
-func tellFindings(out io.Writer, source takeover.Source, f *takeover.Findings) {
+func tellFindings(out io.Writer, source redisimport.Source, f *redisimport.Findings) {
 	fmt.Fprintf(out, "Written by %s:\n", source.Writer())
 	t := &table{right: true}
 	t.add("TYPE", "KEYS")
@@ -252,7 +252,7 @@ func countLibraries(n int64) string {
 	return units.Count(n) + " function libraries"
 }
 
-func tellLoaded(out io.Writer, l *takeover.Loader, took time.Duration) {
+func tellLoaded(out io.Writer, l *redisimport.Loader, took time.Duration) {
 	written, kept, refused := l.Written.Load(), l.Kept.Load(), l.Refused()
 	fmt.Fprintf(out, "%s written in %s (%s a second).\n", units.Plural(written, "key"), units.Duration(took),
 		units.Count(int64(float64(written+kept)/max(took.Seconds(), 0.001))))
@@ -269,7 +269,7 @@ func tellLoaded(out io.Writer, l *takeover.Loader, took time.Duration) {
 }
 
 // byteProgress tells how far a source was read, and how long that still takes.
-func byteProgress(what string, s takeover.Source) func() string {
+func byteProgress(what string, s redisimport.Source) func() string {
 	began := time.Now()
 	return func() string {
 		done, total := s.Progress()
@@ -277,7 +277,7 @@ func byteProgress(what string, s takeover.Source) func() string {
 	}
 }
 
-func countProgress(l *takeover.Loader, total int64) func() string {
+func countProgress(l *redisimport.Loader, total int64) func() string {
 	began := time.Now()
 	return func() string {
 		done := l.Written.Load() + l.Kept.Load()

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringkv/ringkv/internal/respcluster"
-	"github.com/ringkv/ringkv/internal/takeover"
+	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
+	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -37,7 +37,7 @@ func (r *received) Write(b []byte) (int, error) {
 
 // runServer takes the keys of a server that runs.
 func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) error {
-	origin, err := takeover.ParseOrigin(from, f.authorities)
+	origin, err := redisimport.ParseOrigin(from, f.authorities)
 	if err != nil {
 		return usageError{err}
 	}
@@ -51,14 +51,14 @@ func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) err
 		fmt.Fprintln(cmd.OutOrStdout(), remark)
 	}
 	if f.scan {
-		return f.transfer(cmd, s, origin.String(), takeover.Scan(ctx, origin))
+		return f.transfer(cmd, s, origin.String(), redisimport.Scan(ctx, origin))
 	}
 	var size received
 	done := showProgress(cmd.ErrOrStderr(), func() string {
 		return "receiving the keys of " + origin.String() + ": " + units.Bytes(uint64(size.Load()))
 	})
 	if f.dryRun || !f.follow && !f.cutOver {
-		source, err := takeover.Download(ctx, origin, &size)
+		source, err := redisimport.Download(ctx, origin, &size)
 		if done(); err != nil {
 			return err
 		}
@@ -70,9 +70,9 @@ func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) err
 	if err != nil {
 		return err
 	}
-	loader := &takeover.Loader{Rules: f.rules, Replace: true}
+	loader := &redisimport.Loader{Rules: f.rules, Replace: true}
 	mayBegin := func() error { return f.mayBegin(cmd, s, origin.String()) }
-	follower, source, err := takeover.Follow(ctx, origin, loader, options, mayBegin, &size)
+	follower, source, err := redisimport.Follow(ctx, origin, loader, options, mayBegin, &size)
 	if done(); err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) err
 }
 
 // loadSnapshot checks and writes the snapshot with which following starts.
-func (f *importFlags) loadSnapshot(cmd *cobra.Command, s *session, from string, loader *takeover.Loader, source takeover.Source) error {
+func (f *importFlags) loadSnapshot(cmd *cobra.Command, s *session, from string, loader *redisimport.Loader, source redisimport.Source) error {
 	found, err := f.check(cmd, from, source)
 	if err != nil {
 		return err
@@ -101,7 +101,7 @@ func (f *importFlags) loadSnapshot(cmd *cobra.Command, s *session, from string, 
 }
 
 // switchClients makes the cutover and tells its result.
-func (f *importFlags) switchClients(cmd *cobra.Command, from string, follower *takeover.Follower, options respcluster.Options) error {
+func (f *importFlags) switchClients(cmd *cobra.Command, from string, follower *redisimport.Follower, options respcluster.Options) error {
 	began := time.Now()
 	compared, err := follower.CutOver(cmd.Context(), f.hold, options)
 	if err != nil {
@@ -145,7 +145,7 @@ func (f *importFlags) mayBegin(cmd *cobra.Command, s *session, from string) erro
 }
 
 // keepUp copies what changes, until the command is stopped or, for a cut-over, there is hardly anything left.
-func (f *importFlags) keepUp(cmd *cobra.Command, from string, follower *takeover.Follower) error {
+func (f *importFlags) keepUp(cmd *cobra.Command, from string, follower *redisimport.Follower) error {
 	ctx, out := cmd.Context(), cmd.OutOrStdout()
 	fmt.Fprintf(out, "Following %s. Ctrl-C ends it, and the same command goes on there.\n", from)
 	var behind, copied atomic.Int64

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/target"
-	"github.com/ringkv/ringkv/internal/target/targettest"
+	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 )
 
 func TestVolumesAndMachinesAreGivenUpOnlyWhileAllElseIsWhole(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/load"
-	"github.com/ringkv/ringkv/internal/localcluster"
-	"github.com/ringkv/ringkv/internal/target/targettest"
+	"github.com/ringkv/ringkv/internal/kvctl/load"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
+	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 )
 
 func runKvctl(t *testing.T, args ...string) (string, error) {

@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/load"
+	"github.com/ringkv/ringkv/internal/kvctl/load"
 )
 
 // progress prints a line every few seconds until ctx ends.

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
-	"github.com/ringkv/ringkv/internal/keytrace"
+	"github.com/ringkv/ringkv/internal/kvctl/keytrace"
+	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
-	"github.com/ringkv/ringkv/internal/target"
 )
 
 // identity is who the commands of a session log in as, at clusters that want to know.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringkv/ringkv/internal/escape"
+	"github.com/ringkv/ringkv/internal/kvctl/escape"
 )
 
 // output is the form that a command shows things in: the value of its -o flag.

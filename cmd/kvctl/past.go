@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
-	"github.com/ringkv/ringkv/internal/target"
 )
 
 const pastForms = "a time such as " + momentForms + `, or the name of a backup`

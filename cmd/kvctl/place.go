@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/localcluster"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
 const placeForms = "s3://BUCKET/FOLDER, with ?endpoint=https://HOST for stores other than AWS and region=NAME if it is not detected, or a folder such as file:///var/backups"

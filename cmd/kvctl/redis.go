@@ -9,9 +9,9 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/ringkv/ringkv/internal/keytrace"
+	"github.com/ringkv/ringkv/internal/kvctl/keytrace"
+	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
-	"github.com/ringkv/ringkv/internal/target"
 )
 
 // redisTimeout is how long a reply is waited for.

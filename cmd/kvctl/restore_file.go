@@ -17,10 +17,10 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/ringkv/ringkv/internal/dumpfile"
 	"github.com/ringkv/ringkv/internal/kv/rpc"
-	"github.com/ringkv/ringkv/internal/takeover"
-	"github.com/ringkv/ringkv/internal/target"
+	"github.com/ringkv/ringkv/internal/kvctl/dumpfile"
+	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
+	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
 const (
@@ -86,7 +86,7 @@ type restoring struct {
 	database int
 	only     dumpfile.Digests // nil: everything
 
-	loader          *takeover.Loader // nil until it is needed
+	loader          *redisimport.Loader // nil until it is needed
 	inLoader        map[dumpfile.Name]bool
 	keys, libraries atomic.Int64
 	expired         int
@@ -282,7 +282,7 @@ func (r *restoring) writeToOldNode(ctx context.Context, k *dumpfile.Record) (err
 func (r *restoring) openLoader(ctx context.Context) error {
 	options, err := r.api.session.clusterOptions(ctx)
 	if err == nil {
-		r.loader = &takeover.Loader{Replace: true}
+		r.loader = &redisimport.Loader{Replace: true}
 		err = r.loader.Open(ctx, options)
 	}
 	if err != nil {

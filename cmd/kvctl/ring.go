@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringkv/ringkv/internal/ringview"
-	"github.com/ringkv/ringkv/internal/target"
+	"github.com/ringkv/ringkv/internal/ops/ringview"
+	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
 func newRingCommand(s *session) *cobra.Command {

@@ -15,9 +15,9 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/nodemetrics"
+	"github.com/ringkv/ringkv/internal/kvctl/nodemetrics"
+	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
-	"github.com/ringkv/ringkv/internal/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
 

@@ -16,7 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringkv/ringkv/internal/target"
+	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
 func newUICommand(s *session) *cobra.Command {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/target"
-	"github.com/ringkv/ringkv/internal/target/targettest"
+	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 )
 
 // TestTheWayToTheConsoleOutlivesANode: a browser stays with one node as long as it answers.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 	"github.com/ringkv/ringkv/internal/respclient"
-	"github.com/ringkv/ringkv/internal/target"
-	"github.com/ringkv/ringkv/internal/target/targettest"
 )
 
 // runAsDefault runs kvctl against a server that accepts every command, and returns the standard error.

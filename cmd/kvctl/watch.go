@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
-	"github.com/ringkv/ringkv/internal/escape"
-	"github.com/ringkv/ringkv/internal/target"
+	"github.com/ringkv/ringkv/internal/kvctl/escape"
+	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
 func newWatchCommand(s *session) *cobra.Command {

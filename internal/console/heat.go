@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/ringview"
+	"github.com/ringkv/ringkv/internal/ops/ringview"
 )
 
 const (

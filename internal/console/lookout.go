@@ -12,7 +12,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
-	"github.com/ringkv/ringkv/internal/target"
+	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
 // Report is what a node says about itself to the one that shows the cluster. Fields may be added, never renamed:

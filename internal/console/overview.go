@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/doctor"
-	"github.com/ringkv/ringkv/internal/ringview"
-	"github.com/ringkv/ringkv/internal/target"
+	"github.com/ringkv/ringkv/internal/ops/doctor"
+	"github.com/ringkv/ringkv/internal/ops/ringview"
+	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
 

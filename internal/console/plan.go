@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ringkv/ringkv/internal/forecast"
-	"github.com/ringkv/ringkv/internal/target"
+	"github.com/ringkv/ringkv/internal/ops/forecast"
+	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
 // mostNodes is the largest cluster that somebody can try out.

@@ -5,9 +5,9 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/forecast"
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
-	"github.com/ringkv/ringkv/internal/target"
+	"github.com/ringkv/ringkv/internal/ops/forecast"
+	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
 // Copied is how many bytes of partitions a node has received, and how long it took, as if one had come after the other.

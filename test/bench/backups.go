@@ -7,10 +7,10 @@ import (
 	"os"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/bench"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/rpc"
-	"github.com/ringkv/ringkv/internal/localcluster"
+	"github.com/ringkv/ringkv/internal/kvctl/bench"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
 // What is backed up: 300 MB in three copies. The clients ask for less than the store can give, as

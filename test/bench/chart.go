@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/ringkv/ringkv/internal/svg"
+	"github.com/ringkv/ringkv/internal/kvctl/svg"
 	"github.com/ringkv/ringkv/internal/units"
 )
 

@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/bench"
-	"github.com/ringkv/ringkv/internal/localcluster"
+	"github.com/ringkv/ringkv/internal/kvctl/bench"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
 // The closed loop of faults: few clients, so that their gaps are the store's.

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/bench"
+	"github.com/ringkv/ringkv/internal/kvctl/bench"
 )
 
 // loadCommand as the first argument makes this program the one that bench.Serve

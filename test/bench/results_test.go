@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/bench"
+	"github.com/ringkv/ringkv/internal/kvctl/bench"
 )
 
 func TestRatiosAreTakenRoundByRound(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/bench"
-	"github.com/ringkv/ringkv/internal/localcluster"
+	"github.com/ringkv/ringkv/internal/kvctl/bench"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
 // ringkvServer is a local cluster, coordinated by this process.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
-	"github.com/ringkv/ringkv/internal/localcluster"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
 // scale is the group in which a cluster with data gets more nodes while clients go on.

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/bench"
+	"github.com/ringkv/ringkv/internal/kvctl/bench"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 

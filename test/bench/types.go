@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ringkv/ringkv/internal/bench"
+	"github.com/ringkv/ringkv/internal/kvctl/bench"
 )
 
 // types is the group of what strings are not.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/nodemetrics"
+	"github.com/ringkv/ringkv/internal/kvctl/nodemetrics"
 )
 
 // usage is what the nodes that live through the whole run take together, when the

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/localcluster"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 	"github.com/ringkv/ringkv/test/history"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/load"
+	"github.com/ringkv/ringkv/internal/kvctl/load"
 )
 
 // pictures is the folder for the pictures of the docs; empty: none are made.

@@ -11,8 +11,8 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/respcluster"
-	"github.com/ringkv/ringkv/internal/takeover"
+	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
+	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
 )
 
 // TestFilesOfRedisGoOutAndIn: redis-cli --rdb copies the cluster, and what it wrote can be imported.
@@ -36,9 +36,9 @@ func TestFilesOfRedisGoOutAndIn(t *testing.T) {
 	}
 	require.NoError(t, c.Del(ctx, prefix+"hash").Err())
 	require.NoError(t, c.Del(ctx, prefix+"zset").Err())
-	source, err := takeover.Open(file, nil)
+	source, err := redisimport.Open(file, nil)
 	require.NoError(t, err)
-	l := new(takeover.Loader)
+	l := new(redisimport.Loader)
 	require.NoError(t, l.Open(ctx, respcluster.Options{Addresses: clustered.addresses(), Timeout: budget}))
 	require.NoError(t, l.Load(source))
 	require.NoError(t, l.Close())

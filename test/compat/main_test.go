@@ -11,8 +11,8 @@ import (
 
 	"github.com/ringkv/ringkv/internal/certificate"
 	"github.com/ringkv/ringkv/internal/certificate/certtest"
-	"github.com/ringkv/ringkv/internal/localcluster"
-	"github.com/ringkv/ringkv/internal/localcluster/localtest"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster/localtest"
 )
 
 // budget is the longest that any single wait may take.

@@ -15,7 +15,7 @@ import (
 	"github.com/redis/rueidis"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/localcluster"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
 // addressesOf returns one of every node's addresses.

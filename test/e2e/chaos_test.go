@@ -15,7 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
-	"github.com/ringkv/ringkv/internal/localcluster"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 	"github.com/ringkv/ringkv/test/clients"
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )

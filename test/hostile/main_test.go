@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/certificate/certtest"
-	"github.com/ringkv/ringkv/internal/localcluster"
-	"github.com/ringkv/ringkv/internal/localcluster/localtest"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster/localtest"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 

@@ -19,8 +19,8 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/load"
-	"github.com/ringkv/ringkv/internal/localcluster"
+	"github.com/ringkv/ringkv/internal/kvctl/load"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
 // cluster is a running kvctl local.

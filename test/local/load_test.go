@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/load"
-	"github.com/ringkv/ringkv/internal/localcluster"
+	"github.com/ringkv/ringkv/internal/kvctl/load"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
 func TestLoadCommandPrintsItsAccountWhenItIsStopped(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/localcluster"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
 func TestWatchTellsWhatHappensWhileItHappens(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/localcluster"
-	"github.com/ringkv/ringkv/internal/nodemetrics"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
+	"github.com/ringkv/ringkv/internal/kvctl/nodemetrics"
 )
 
 // number finds the number after a prefix, or -1.

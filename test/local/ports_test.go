@@ -19,7 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	kv "github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/localcluster"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 	"github.com/ringkv/ringkv/internal/pki"
 )
 

@@ -15,7 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"github.com/ringkv/ringkv/internal/bench"
+	"github.com/ringkv/ringkv/internal/kvctl/bench"
 )
 
 // perClient is how many connections of a measurement share one gRPC connection:

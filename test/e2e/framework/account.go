@@ -11,7 +11,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/gomega"
 
-	"github.com/ringkv/ringkv/internal/load"
+	"github.com/ringkv/ringkv/internal/kvctl/load"
 )
 
 // Account is what one scenario did to the load.

@@ -14,7 +14,7 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/ringkv/ringkv/internal/load"
+	"github.com/ringkv/ringkv/internal/kvctl/load"
 )
 
 // The load is small, so that a pause is the product's and not the machine's; it

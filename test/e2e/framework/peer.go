@@ -11,8 +11,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/internal/kv/rpc"
+	"github.com/ringkv/ringkv/internal/ops/target/kube"
 	"github.com/ringkv/ringkv/internal/pki"
-	"github.com/ringkv/ringkv/internal/target/kube"
 )
 
 // peerPorts are the ways to the peer ports of the pods of a Demo, each forwarded once. Nodes

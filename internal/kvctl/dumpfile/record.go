@@ -1,0 +1,280 @@
+package dumpfile
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/rpc"
+	"github.com/ringkv/ringkv/internal/kvctl/escape"
+)
+
+// Types of records that are not written through the HTTP API.
+const (
+	Stream  = "stream"
+	Library = "library"
+)
+
+// Name identifies a key or a function library.
+type Name struct {
+	IsLibrary bool
+	DB        int
+	Key       string
+}
+
+// String is the name for messages.
+func (n Name) String() string {
+	key := cmp.Or(escape.Text(n.Key), `""`)
+	switch {
+	case n.IsLibrary:
+		return "function library " + key
+	case n.DB != 0:
+		return fmt.Sprintf("key %s of database %d", key, n.DB)
+	}
+	return "key " + key
+}
+
+// Record is a key, a part of a collection, or a function library.
+type Record struct {
+	Name Name
+	// Line is where the record starts, and Size about how many bytes it has.
+	Line, Size int
+	// Type is empty for a string.
+	Type string
+	// Value is a string's value or a library's code.
+	Value     []byte
+	Elements  []rpc.ElementJSON
+	Continued bool
+	Expires   time.Time
+	// State is nil for a stream that was dumped without it.
+	State *rpc.StreamJSON
+
+	versioned bool
+}
+
+// Fail adds the record's line and name to an error.
+func (r *Record) Fail(err error) error { return fmt.Errorf("line %d, %s: %w", r.Line, r.Name, err) }
+
+// Expired reports whether the key has expired.
+func (r *Record) Expired(now time.Time) bool { return !r.Expires.IsZero() && !r.Expires.After(now) }
+
+// line is a record as JSON.
+type line struct {
+	rpc.LibraryJSON
+	DB          int             `json:"db"`
+	Key         *string         `json:"key"`
+	KeyBase64   []byte          `json:"keyBase64"`
+	Type        string          `json:"type"`
+	Value       *string         `json:"value"`
+	ValueBase64 []byte          `json:"valueBase64"`
+	Elements    json.RawMessage `json:"elements"`
+	Continued   bool            `json:"continued"`
+	Expires     string          `json:"expires"`
+	Stream      *rpc.StreamJSON `json:"stream"`
+	Version     json.RawMessage `json:"version"`
+	Page        string          `json:"page"`
+}
+
+func parse(number int, text []byte) (*Record, error) {
+	var l line
+	if !utf8.Valid(text) {
+		return nil, notARecord(number, errors.New("it is not valid UTF-8"))
+	}
+	if err := json.Unmarshal(text, &l); err != nil {
+		return nil, notARecord(number, plainError(err))
+	}
+	r := &Record{Line: number, Size: len(text), Continued: l.Continued, State: l.Stream, versioned: l.Version != nil}
+	if l.Library != "" {
+		r.Name, r.Type = Name{IsLibrary: true, Key: l.Library}, Library
+		if err := exactlyOne("code", l.Code, l.CodeBase64); err != nil {
+			return nil, r.Fail(err)
+		}
+		r.Value = bytesOf(l.Code, l.CodeBase64)
+		return r, nil
+	}
+	if r.Type = strings.ToLower(l.Type); r.Type == "string" {
+		r.Type = ""
+	}
+	switch {
+	case l.Page != "":
+		return nil, fmt.Errorf("line %d says that there is more: this dump is a part of one, made with a limit", number)
+	case l.Key == nil && l.KeyBase64 == nil:
+		return nil, notARecord(number, errors.New("it has no key"))
+	case r.Type == "" && l.Value == nil && l.ValueBase64 == nil:
+		return nil, notARecord(number, errors.New("it has no value: list keys with values=true"))
+	}
+	r.Name, r.Value = Name{DB: l.DB, Key: string(bytesOf(l.Key, l.KeyBase64))}, bytesOf(l.Value, l.ValueBase64)
+	if err := cmp.Or(l.check(r), r.readElements(l.Elements)); err != nil {
+		return nil, r.Fail(err)
+	}
+	return r, nil
+}
+
+// check validates everything but the elements, and reads the expiry time.
+func (l *line) check(r *Record) (err error) {
+	_, isCollection := elementFields[r.Type]
+	switch {
+	case r.Type != "" && !isCollection:
+		return fmt.Errorf("type is %q: use hash, list, set, sorted_set or stream", l.Type)
+	case l.DB < 0 || l.DB >= ring.Databases:
+		return fmt.Errorf(`"db" is %d: use 0 to %d`, l.DB, ring.Databases-1)
+	case len(r.Name.Key) > rpc.MaxKeyBytes || ring.IsMarked([]byte(r.Name.Key)):
+		return fmt.Errorf("the key is reserved or has more than %d bytes: copy it with export and import", rpc.MaxKeyBytes)
+	case len(r.Value) > rpc.MaxValueBytes:
+		return fmt.Errorf("the value has more than %d bytes", rpc.MaxValueBytes)
+	case isCollection && len(r.Value) > 0:
+		return fmt.Errorf(`a %s has "elements", not a "value"`, r.Type)
+	case !isCollection && l.Continued:
+		return errors.New("a string cannot be continued")
+	case !isCollection:
+		err = exactlyOne("value", l.Value, l.ValueBase64)
+	}
+	var timeErr error
+	r.Expires, timeErr = expiryOf(l.Expires)
+	return cmp.Or(exactlyOne("key", l.Key, l.KeyBase64), err, timeErr)
+}
+
+func expiryOf(text string) (time.Time, error) {
+	if text == "" {
+		return time.Time{}, nil
+	}
+	at, err := time.Parse(time.RFC3339Nano, text)
+	if err != nil || at.UnixMilli() <= 0 {
+		return at, fmt.Errorf(`"expires" is %q: give a time such as 2030-01-31T12:00:00Z`, text)
+	}
+	return at, nil
+}
+
+// elementFields are the fields that the elements of each type must have.
+var elementFields = map[string][]string{
+	"hash": {"name", "value"}, "list": {"value"}, "set": {"name"}, "sorted_set": {"name", "score"}, Stream: {"name", "fields"},
+}
+
+func (r *Record) readElements(text json.RawMessage) error {
+	if text == nil {
+		return nil
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(&r.Elements); err != nil {
+		return fmt.Errorf("elements: %w", plainError(err))
+	}
+	if r.Type == "" && len(r.Elements) > 0 {
+		return errors.New(`it has "elements" but no "type"`)
+	}
+	for i := range r.Elements {
+		if err := checkElement(r.Type, &r.Elements[i]); err != nil {
+			return fmt.Errorf("element %d: %w", i+1, err)
+		}
+	}
+	return nil
+}
+
+func checkElement(kind string, e *rpc.ElementJSON) error {
+	for _, field := range []struct {
+		name    string
+		present bool
+	}{
+		{"name", e.Name != nil || e.NameBase64 != nil}, {"value", e.Value != nil || e.ValueBase64 != nil},
+		{"score", e.Score != nil}, {"fields", len(e.Fields) > 0},
+	} {
+		switch required := slices.Contains(elementFields[kind], field.name); {
+		case required && !field.present:
+			return fmt.Errorf("%q is missing or null", field.name)
+		case !required && field.present:
+			return fmt.Errorf("the elements of a %s have no %q", kind, field.name)
+		}
+	}
+	switch {
+	case e.Name != nil && e.NameBase64 != nil, e.Value != nil && e.ValueBase64 != nil:
+		return errors.New("give text or base64, not both")
+	case e.Expires != "" && kind != "hash":
+		return errors.New(`only the fields of a hash have "expires"`)
+	}
+	for i := range e.Fields {
+		if err := checkElement("hash", &e.Fields[i]); err != nil {
+			return fmt.Errorf("field %d: %w", i+1, err)
+		}
+	}
+	_, err := expiryOf(e.Expires)
+	return err
+}
+
+func exactlyOne(field string, text *string, decoded []byte) error {
+	if (text == nil) == (decoded == nil) {
+		return fmt.Errorf("give either %q or %q", field, field+"Base64")
+	}
+	return nil
+}
+
+func bytesOf(text *string, decoded []byte) []byte {
+	if text != nil {
+		return []byte(*text)
+	}
+	return decoded
+}
+
+// plainError rewords errors that name Go types.
+func plainError(err error) error {
+	mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err)
+	switch {
+	case !ok:
+		return errors.New(strings.TrimPrefix(err.Error(), "json: "))
+	case mismatch.Field == "":
+		return fmt.Errorf("unexpected JSON %s", mismatch.Value)
+	}
+	return fmt.Errorf("%q cannot be this JSON %s", mismatch.Field, mismatch.Value)
+}
+
+// Digests maps keys and libraries to a hash of their contents.
+type Digests map[Name]Digest
+
+// Digest is equal for equal contents, however they are split into records.
+type Digest struct {
+	sum      uint64
+	elements int
+}
+
+// Add adds a record. The times at which consumers were seen and entries delivered are left out.
+func (all Digests) Add(r *Record) {
+	d := all[r.Name]
+	if !r.Continued {
+		d = Digest{sum: hashOf(r.Type, r.Expires.UnixMilli(), r.Value)}
+	}
+	for i := range r.Elements {
+		position := 0
+		if r.Type == "list" { // the order of the other types is arbitrary, or follows from their elements
+			position = d.elements
+		}
+		d.sum += hashOf(position, &r.Elements[i])
+		d.elements++
+	}
+	if s := r.State; s != nil {
+		d.sum += hashOf(s.LastID, s.MaxDeletedID, s.EntriesAdded)
+		for _, g := range s.Groups {
+			name := bytesOf(g.Name, g.NameBase64)
+			d.sum += hashOf(name, g.LastDeliveredID, g.EntriesRead)
+			for _, c := range g.Consumers {
+				d.sum += hashOf(name, bytesOf(c.Name, c.NameBase64))
+			}
+			for _, p := range g.Pending {
+				d.sum += hashOf(name, p.ID, bytesOf(p.Consumer, p.ConsumerBase64), p.Deliveries)
+			}
+		}
+	}
+	all[r.Name] = d
+}
+
+func hashOf(parts ...any) uint64 {
+	h := fnv.New64a()
+	_ = json.NewEncoder(h).Encode(parts) // they were decoded from JSON
+	return h.Sum64()
+}

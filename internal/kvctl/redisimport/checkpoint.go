@@ -1,0 +1,72 @@
+package redisimport
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	// checkpointPrefix and a server's address or replication ID are the key of its checkpoint.
+	checkpointPrefix = "ringkv.import:"
+	// checkpointFor is how long a checkpoint is kept.
+	checkpointFor = 7 * 24 * time.Hour
+)
+
+// checkpoint says how far a server has been copied. It is stored in the cluster as the position followed by JSON; earlier
+// releases wrote and read only the position.
+type checkpoint struct {
+	Position `json:"-"`
+	// Rules have applied to the copy so far.
+	Rules *Rules `json:"rules"`
+	// Libraries are the function libraries that came from the server.
+	Libraries []string `json:"libraries,omitempty"`
+}
+
+func (c *checkpoint) encode() ([]byte, error) {
+	details, err := json.Marshal(c)
+	return fmt.Appendf(nil, "%s %s", c.Position, details), err
+}
+
+// parseCheckpoint returns a checkpoint without a position if the text is invalid.
+func parseCheckpoint(text string) (c checkpoint) {
+	if i := strings.IndexByte(text, '{'); i >= 0 && json.Unmarshal([]byte(text[i:]), &c) != nil {
+		return checkpoint{}
+	}
+	c.Position = ParsePosition(text)
+	return c
+}
+
+// missingFlags returns the flags that a run needs to continue the copy. Without them it would take for copied what was left out.
+func (c *checkpoint) missingFlags(now *Rules) (flags []string) {
+	if c.Rules == nil {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Rules.SkipTypes)) {
+		if !now.SkipTypes[name] {
+			flags = append(flags, "--skip-types "+name)
+		}
+	}
+	for _, db := range slices.Sorted(maps.Keys(c.Rules.SkipDatabases)) {
+		if !now.SkipDatabases[db] {
+			flags = append(flags, fmt.Sprint("--skip-db ", db))
+		}
+	}
+	if c.Rules.SkipLong && !now.SkipLong {
+		flags = append(flags, "--skip-long")
+	}
+	for _, db := range slices.Sorted(maps.Keys(c.Rules.Prefixes)) {
+		if prefix, ok := now.Prefixes[db]; !ok || prefix != c.Rules.Prefixes[db] {
+			flags = append(flags, fmt.Sprintf("--db %d=%s", db, c.Rules.Prefixes[db]))
+		}
+	}
+	for _, db := range slices.Sorted(maps.Keys(now.Prefixes)) {
+		if _, had := c.Rules.Prefixes[db]; !had && c.Rules.hasDatabase(db) {
+			flags = append(flags, fmt.Sprintf("no --db for database %d", db))
+		}
+	}
+	return flags
+}

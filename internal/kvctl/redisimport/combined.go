@@ -1,0 +1,77 @@
+package redisimport
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/ringkv/ringkv/internal/kv/rdb"
+)
+
+// combined is the snapshots of the primaries of a Redis Cluster, as one source.
+type combined []Source
+
+// combine ignores nil sources.
+func combine(sources []Source) combined {
+	return slices.DeleteFunc(slices.Clone(sources), func(s Source) bool { return s == nil })
+}
+
+// Each implements Source.
+func (c combined) Each(f func(*rdb.Entry) error) error {
+	f = withoutRepeatedLibraries(f)
+	for _, s := range c {
+		if err := s.Each(f); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// withoutRepeatedLibraries passes on each function library once, although every primary has it.
+func withoutRepeatedLibraries(f func(*rdb.Entry) error) func(*rdb.Entry) error {
+	seen := map[string]bool{}
+	return func(e *rdb.Entry) error {
+		if e.Foreign == rdb.Function {
+			if seen[string(e.Code)] {
+				return nil
+			}
+			seen[string(e.Code)] = true
+		}
+		return f(e)
+	}
+}
+
+// Progress implements Source. The total grows as snapshots are opened.
+func (c combined) Progress() (done, total int64) {
+	for _, s := range c {
+		d, t := s.Progress()
+		done, total = done+d, total+t
+	}
+	return done, total
+}
+
+// Writer implements Source.
+func (c combined) Writer() string {
+	var writers []string
+	for _, s := range c {
+		writers = append(writers, s.Writer())
+	}
+	slices.Sort(writers)
+	return strings.Join(slices.Compact(writers), " and ")
+}
+
+// Remarks implements Source.
+func (c combined) Remarks() []string {
+	if len(c) < 2 {
+		return nil
+	}
+	return []string{"Each primary makes its own snapshot, so they are from slightly different moments."}
+}
+
+// Close implements Source.
+func (c combined) Close() (err error) {
+	for _, s := range c {
+		err = errors.Join(err, s.Close())
+	}
+	return err
+}

@@ -1,0 +1,48 @@
+package redisimport
+
+import (
+	"bufio"
+	"errors"
+	"io"
+
+	"github.com/ringkv/ringkv/internal/respclient"
+)
+
+// commandReader reads the commands of an append-only file, or of a server's stream.
+type commandReader struct {
+	in    *bufio.Reader
+	words respclient.Reply
+	args  [][]byte
+}
+
+// errCut means that the last command is not whole.
+var errCut = errors.New("it ends in the middle of a command")
+
+// next returns the words of the next command, which are good until the one after it; io.EOF at the end.
+func (r *commandReader) next() ([][]byte, error) {
+	for {
+		first, err := r.in.Peek(1)
+		if err != nil {
+			return nil, err
+		}
+		if first[0] != '#' && first[0] != '\r' && first[0] != '\n' { // else an annotation, such as the time, or a blank line
+			break
+		}
+		if _, err := r.in.ReadSlice('\n'); err != nil {
+			return nil, errCut
+		}
+	}
+	switch err := r.words.Read(r.in); {
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		return nil, errCut
+	case err != nil:
+		return nil, err
+	case r.words.Kind != respclient.Array || len(r.words.Elements) == 0:
+		return nil, respclient.ErrProtocol
+	}
+	r.args = r.args[:0]
+	for i := range r.words.Elements {
+		r.args = append(r.args, r.words.Elements[i].Text)
+	}
+	return r.args, nil
+}

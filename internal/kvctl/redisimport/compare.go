@@ -1,0 +1,154 @@
+package redisimport
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
+	"github.com/ringkv/ringkv/internal/respclient"
+)
+
+const (
+	// compareKeys is how many keys are compared before clients are switched.
+	compareKeys = 10_000
+	// clockSkew is how far the clocks of the servers, the cluster and this machine may differ.
+	clockSkew = time.Second
+	// longestCompared is the size above which only a collection's length is compared, since the cluster limits DUMP.
+	longestCompared = 32 << 20
+)
+
+var lengthCommands = map[store.Kind]string{
+	store.Hash: "HLEN", store.List: "LLEN", store.Set: "SCARD", store.SortedSet: "ZCARD", store.Stream: "XLEN",
+}
+
+// comparison checks keys of paused servers against the cluster.
+type comparison struct {
+	rules  *Rules
+	writer *Writer
+	// horizon is the time before which keys and fields may expire during the comparison.
+	horizon int64
+
+	mu     sync.Mutex
+	want   map[string]expectation
+	differ map[string]bool
+}
+
+// expectation is what a key is at the source.
+type expectation struct {
+	value    uint64 // its fingerprint
+	expireAt int64
+	exact    bool // else expireAt was computed from a TTL
+}
+
+// compare compares a sample of keys, an equal share from each server, and returns their number.
+func (f *Follower) compare(ctx context.Context, cluster respcluster.Options, end time.Time) (compared int, err error) {
+	if err := f.flush(); err != nil {
+		return 0, err
+	}
+	c := &comparison{
+		rules: &f.Loader.Rules, horizon: end.Add(clockSkew).UnixMilli(), want: map[string]expectation{}, differ: map[string]bool{},
+	}
+	if c.writer, err = NewWriter(ctx, cluster, c.answer); err != nil {
+		return 0, err
+	}
+	for i, s := range f.servers {
+		err := f.readers.once(ctx, s.origin, func(r *reader) error {
+			return r.each(ctx, new(progress), func(e *rdb.Entry) error {
+				switch v := c.rules.judge(e, time.Now()); {
+				case v.isMisfit():
+					return fmt.Errorf("key %s is not copied: %s", Describe(e), v.advice(e))
+				case v != taken:
+					return nil
+				case compared >= compareKeys*(i+1)/len(f.servers):
+					return errDone
+				}
+				compared++
+				return c.check(e, r.exact)
+			})
+		})
+		if err != nil && !errors.Is(err, errDone) {
+			return 0, cmp.Or(err, c.writer.Close())
+		}
+	}
+	if err := c.writer.Close(); err != nil {
+		return 0, err
+	}
+	var differ Sample
+	for name := range c.differ {
+		differ.add(func() string { return described([]byte(name)) })
+	}
+	if differ.Count > 0 {
+		return compared, fmt.Errorf("the cluster has something else in %s", &differ)
+	}
+	return compared, nil
+}
+
+func (c *comparison) check(e *rdb.Entry, exact bool) error {
+	name := c.rules.appendName(nil, e)
+	want := expectation{expireAt: e.ExpireAt, exact: exact}
+	questions := []string{"PEXPIRETIME"}
+	if length, size := measure(e); size > longestCompared && e.Kind != store.String && !e.HasTimes() {
+		reply, err := c.writer.Do(name, words(lengthCommands[e.Kind], name))
+		if err != nil {
+			return fmt.Errorf("compare key %s: %w", Describe(e), err)
+		}
+		c.judge(name, want, parse(reply.Text) == length)
+	} else {
+		want.value, questions = fingerprint(e, c.horizon), append(questions, "DUMP")
+	}
+	c.mu.Lock()
+	c.want[string(name)] = want
+	c.mu.Unlock()
+	for _, question := range questions {
+		add := func(dst []byte) []byte { return respclient.AppendCommand(dst, words(question, name)...) }
+		if err := c.writer.Write(name, add); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// measure returns the number of a value's elements and their uncompressed size.
+func measure(e *rdb.Entry) (length, size int64) {
+	if e.Kind == store.Stream {
+		s, _ := rdb.DecodeStream(e.Type, e.Value)
+		return int64(s.Length), max(int64(s.Bytes), int64(len(e.Value)))
+	}
+	rdb.ReadValue(e.Type, e.Value, func(x rdb.Element) { length, size = length+1, size+int64(len(x.Name)+len(x.Value)+8) })
+	return length, size
+}
+
+// answer takes the cluster's reply to PEXPIRETIME or DUMP.
+func (c *comparison) answer(name []byte, reply *respclient.Reply) {
+	c.mu.Lock()
+	want := c.want[string(name)]
+	c.mu.Unlock()
+	switch reply.Kind {
+	case respclient.Integer:
+		got := parse(reply.Text)
+		difference := max(got, 0) - want.expireAt
+		// A key that is missing shows in its value.
+		c.judge(name, want, got == -2 || difference == 0 || !want.exact && max(difference, -difference) <= fetchTime.Milliseconds())
+	case respclient.Bulk:
+		var got rdb.Entry
+		got.TakePayload(reply.Text)
+		c.judge(name, want, fingerprint(&got, c.horizon) == want.value)
+	default:
+		c.judge(name, want, false)
+	}
+}
+
+func (c *comparison) judge(name []byte, want expectation, equal bool) {
+	if hasExpired := want.expireAt != 0 && want.expireAt < time.Now().Add(clockSkew).UnixMilli(); equal || hasExpired {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.differ[string(name)] = true
+}

@@ -1,0 +1,122 @@
+package redisimport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
+	"github.com/ringkv/ringkv/internal/respclient"
+)
+
+// pollEvery is how often the replication offset is checked while the last changes are read.
+const pollEvery = 10 * time.Millisecond
+
+// errDone ends an iteration early.
+var errDone = errors.New("that is enough")
+
+// CutOver pauses the writes at all servers for hold, copies what is left, and compares keys. It returns how many. It succeeds
+// only if the servers are still paused and nothing has changed meanwhile. After an error they take writes again.
+func (f *Follower) CutOver(ctx context.Context, hold time.Duration, cluster respcluster.Options) (compared int, err error) {
+	if err := f.checkServers(ctx); err != nil {
+		return 0, err
+	}
+	end := time.Now().Add(hold)
+	defer func() {
+		if err == nil {
+			return
+		}
+		if ctx.Err() == nil && !time.Now().Before(end) {
+			err = fmt.Errorf("the pause of %v ended before the cutover was complete (%w): run it again with a longer --hold", hold, err)
+		}
+		_ = f.onAll(context.WithoutCancel(ctx), "CLIENT", "UNPAUSE") // otherwise the pause ends by itself
+	}()
+	if err := f.onAll(ctx, "CLIENT", "PAUSE", strconv.FormatInt(hold.Milliseconds(), 10), "WRITE"); err != nil {
+		return 0, fmt.Errorf("cannot pause writes (Redis 6.2 and later can): %w. "+
+			"Stop the clients, and switch them when nothing is left to copy", err)
+	}
+	paused, cancel := context.WithDeadline(ctx, end)
+	defer cancel()
+	if _, err := f.catchUp(paused); err != nil {
+		return 0, err
+	}
+	if err := f.copyLibraries(paused, true); err != nil {
+		return 0, err
+	}
+	if compared, err = f.compare(paused, cluster, end); err != nil {
+		return compared, err
+	}
+	changed, err := f.catchUp(paused)
+	if err == nil && changed > 0 {
+		err = errors.New("the source was written to during the pause")
+	}
+	if err == nil {
+		err = f.checkServers(paused)
+	}
+	if err == nil && !time.Now().Before(end) {
+		err = context.DeadlineExceeded
+	}
+	return compared, err
+}
+
+// checkServers fails unless the servers that are followed are the ones that take writes now.
+func (f *Follower) checkServers(ctx context.Context) error {
+	t, err := f.origin.topology(ctx)
+	if err != nil {
+		return err
+	}
+	if !slices.Equal(t.addresses(), f.Servers()) {
+		return fmt.Errorf("the primaries of the Redis Cluster are now %s: run the command again", strings.Join(t.addresses(), ", "))
+	}
+	return inParallel(ctx, len(f.servers), func(ctx context.Context, i int) error {
+		info, err := f.servers[i].origin.info(ctx)
+		if err != nil {
+			return err
+		}
+		return f.servers[i].origin.checkPrimary(info)
+	})
+}
+
+// onAll sends a command to every server, whatever the others answer.
+func (f *Follower) onAll(ctx context.Context, words ...string) error {
+	errs := make([]error, len(f.servers))
+	_ = inParallel(ctx, len(f.servers), func(ctx context.Context, i int) error { // the calls return no errors
+		server := f.servers[i].origin
+		if err := server.with(ctx, func(ctx context.Context, conn *respclient.Conn) error {
+			_, err := conn.Do(ctx, words...)
+			return err
+		}); err != nil {
+			errs[i] = fmt.Errorf("%s: %w", server, err)
+		}
+		return nil
+	})
+	return errors.Join(errs...)
+}
+
+// catchUp copies everything that the servers have executed so far, and returns the number of changes.
+func (f *Follower) catchUp(ctx context.Context) (changed int, err error) {
+	for _, s := range f.servers {
+		info, err := s.origin.info(ctx)
+		if err != nil {
+			return 0, err
+		}
+		for until := parse([]byte(info["master_repl_offset"])); ; {
+			at, err := s.position()
+			if err != nil {
+				return 0, s.explain(err)
+			}
+			if at.ID == info["master_replid"] && at.Offset >= until { // offsets of different histories cannot be compared
+				break
+			}
+			if !sleep(ctx, pollEvery) {
+				return 0, fmt.Errorf("wait for the last changes of %s: %w", s.origin, ctx.Err())
+			}
+		}
+	}
+	_, changed, err = f.Copy(ctx)
+	return changed, err
+}

@@ -1,0 +1,68 @@
+package redisimport
+
+import (
+	"fmt"
+	"hash/fnv"
+
+	"github.com/ringkv/ringkv/internal/kv/keyspace"
+	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
+
+// fingerprint is equal for equal values, however they are encoded, and 0 for a missing key. Hash fields that expire before
+// horizon are ignored, since two servers drop them at different moments.
+func fingerprint(e *rdb.Entry, horizon int64) (sum uint64) {
+	if !e.Exists() {
+		return 0
+	}
+	if e.Kind == store.Stream {
+		return streamFingerprint(e)
+	}
+	index := 0
+	rdb.ReadValue(e.Type, e.Value, func(x rdb.Element) {
+		if x.ExpireAt != 0 && x.ExpireAt < horizon {
+			return
+		}
+		if x.Score == 0 {
+			x.Score = 0 // not -0
+		}
+		sum += hashOf(fmt.Appendf(nil, "%d %g %d %d", e.Kind, x.Score, x.ExpireAt, index), x.Name, x.Value)
+		if e.Kind == store.List {
+			index++
+		}
+	})
+	return sum
+}
+
+// streamFingerprint covers the entries, the groups and their pending entries. It omits what Redis changes without telling its
+// replicas: delivery times and counts, and consumers without pending entries.
+func streamFingerprint(e *rdb.Entry) uint64 {
+	s, ok := rdb.DecodeStream(e.Type, e.Value)
+	if !ok {
+		return 0
+	}
+	sum := hashOf([]byte("stream"), s.State.Last.Append(nil))
+	s.Each(func(id keyspace.ID, fields [][]byte) bool {
+		sum += hashOf(append(words("entry", id.Append(nil)), fields...)...)
+		return true
+	})
+	for _, g := range s.Groups {
+		sum += hashOf([]byte("group"), g.Name, g.Last.Append(nil))
+		for i := range g.Pending {
+			sum += hashOf([]byte("pending"), g.Name, g.Pending[i].ID.Append(nil), g.Owner(&g.Pending[i]))
+		}
+	}
+	return sum
+}
+
+func hashOf(parts ...[]byte) uint64 {
+	h := fnv.New64a()
+	for _, part := range parts {
+		h.Write(append(number(int64(len(part))), ':'))
+		h.Write(part)
+	}
+	// FNV changes too regularly with its last bytes for hashes to be added up, so they are mixed once more.
+	sum := h.Sum64()
+	sum = (sum ^ sum>>32) * 0x9e3779b97f4a7c15
+	return sum ^ sum>>29
+}

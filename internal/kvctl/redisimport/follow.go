@@ -1,0 +1,314 @@
+package redisimport
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
+	"github.com/ringkv/ringkv/internal/respclient"
+)
+
+// Follower keeps a cluster equal to a running server, or to all primaries of a Redis Cluster.
+//
+// It connects as a replica: the server sends a snapshot, and then every command. From a command it takes only the names of
+// the keys, and copies their current values. It stores a checkpoint in the cluster, from which a later run continues.
+type Follower struct {
+	Loader  *Loader
+	origin  *Origin
+	servers []*followed
+	readers *readers
+
+	stop      context.CancelFunc
+	listening sync.WaitGroup
+}
+
+// followed is one of the servers.
+type followed struct {
+	stream
+	// shared is set for a replica or a node of a Redis Cluster. Another server may continue its history, so the checkpoint is also
+	// stored under the replication ID.
+	shared bool
+	keys   []string // under which a checkpoint was found or stored
+	first  Position // at which this run started
+	saved  Position
+	when   time.Time // it was saved
+}
+
+const (
+	// saveEvery is how often a checkpoint is written.
+	saveEvery = time.Second
+	// reconnectFor is how long a server may be unreachable.
+	reconnectFor = 10 * time.Minute
+)
+
+// Follow starts to follow an origin. It returns the snapshots of the servers that have no checkpoint, or nil if all have one; the
+// caller loads them before it calls Copy. mayCopyAll is asked before a snapshot is requested.
+func Follow(
+	ctx context.Context, o *Origin, l *Loader, cluster respcluster.Options, mayCopyAll func() error, received io.Writer,
+) (*Follower, Source, error) {
+	t, err := o.topology(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := l.Open(ctx, cluster); err != nil {
+		return nil, nil, err
+	}
+	f := &Follower{Loader: l, origin: o, readers: newReaders(t.servers)}
+	ctx, f.stop = context.WithCancel(ctx)
+	snapshots, err := f.start(ctx, t, mayCopyAll, received)
+	if err != nil {
+		_, _ = snapshots.Close(), f.Close() // the first error says more
+		return nil, nil, err
+	}
+	if len(snapshots) == 0 {
+		return f, nil, nil
+	}
+	return f, snapshots, nil
+}
+
+func (f *Follower) start(ctx context.Context, t *topology, mayCopyAll func() error, received io.Writer) (combined, error) {
+	for _, server := range t.servers {
+		s := &followed{stream: stream{origin: server, rules: &f.Loader.Rules}}
+		if err := f.restoreCheckpoint(ctx, s); err != nil {
+			return nil, err
+		}
+		f.servers = append(f.servers, s)
+	}
+	if slices.ContainsFunc(f.servers, func(s *followed) bool { return s.at.ID == "" }) {
+		if err := mayCopyAll(); err != nil {
+			return nil, err
+		}
+	}
+	snapshots := make([]Source, len(f.servers))
+	err := inParallel(ctx, len(f.servers), func(starting context.Context, i int) error {
+		s := f.servers[i]
+		resumed := s.at.ID != ""
+		conn, counted, err := s.begin(starting)
+		if err != nil {
+			return s.explain(err)
+		}
+		if !resumed {
+			if snapshots[i], err = receiveFile(starting, s.origin, conn, received); err == nil {
+				s.at.DB, err = streamDatabase(snapshots[i])
+			}
+		}
+		if err != nil {
+			_ = conn.Close() // of no more use
+			return err
+		}
+		s.first = s.at
+		f.listening.Go(func() { s.listen(ctx, conn, counted) })
+		return nil
+	})
+	return combine(snapshots), err
+}
+
+// restoreCheckpoint looks for a checkpoint under the server's address, and then for one of a server with the same history.
+func (f *Follower) restoreCheckpoint(ctx context.Context, s *followed) error {
+	info, err := s.origin.info(ctx)
+	if err != nil {
+		return err
+	}
+	s.shared = info.isReplica() || info.isCluster()
+	for _, name := range []string{s.origin.address, info["master_replid"], info["master_replid2"]} {
+		key := checkpointPrefix + name
+		reply, err := f.Loader.writer.Do([]byte(key), words("GET", key))
+		if err != nil {
+			return err
+		}
+		c := parseCheckpoint(string(reply.Text))
+		if c.ID == "" {
+			continue
+		}
+		if s.keys = append(s.keys, key); s.at.ID != "" {
+			continue
+		}
+		if flags := c.missingFlags(s.rules); len(flags) > 0 {
+			return fmt.Errorf("the copy of %s so far was made with %s: run the command with the same flags, "+
+				"or delete the keys %s* and add --replace for a new copy", s.origin, strings.Join(flags, ", "), checkpointPrefix)
+		}
+		s.at = c.Position
+		for _, name := range c.Libraries {
+			f.Loader.libraries[name] = true
+		}
+	}
+	return nil
+}
+
+// explain adds what to do to an error after which the checkpoint is of no more use.
+func (s *followed) explain(err error) error {
+	_, flushed := errors.AsType[errFlushed](err)
+	keyless, _ := errors.AsType[errKeyless](err)
+	if len(s.keys) == 0 || !flushed && !errors.Is(err, ErrForgotten) && (keyless == "" || foreignType(string(keyless)) != "") {
+		return err
+	}
+	return fmt.Errorf("%w. Delete the key %s and add --replace for a new copy; "+
+		"what was deleted at the server meanwhile stays in the cluster", err, strings.Join(s.keys, " and "))
+}
+
+// Copy copies what has changed since the last call. It returns the age of the oldest change, and their number. After an error
+// the checkpoints are still before everything that has not arrived.
+func (f *Follower) Copy(ctx context.Context) (lag time.Duration, changed int, err error) {
+	var oldest time.Time
+	var ended error
+	libraries := false
+	positions := make([]Position, len(f.servers))
+	for i, s := range f.servers {
+		if s.when.IsZero() { // the snapshot is loaded, and need not be again if a change cannot be copied
+			if err := f.save(s, s.first); err != nil {
+				return 0, 0, err
+			}
+		}
+		c, at, streamErr := s.take()
+		if err := f.copyKeys(ctx, s, c.keys); err != nil {
+			return 0, 0, err
+		}
+		if !c.since.IsZero() && (oldest.IsZero() || c.since.Before(oldest)) {
+			oldest = c.since
+		}
+		positions[i], ended = at, cmp.Or(ended, s.explain(streamErr))
+		changed, libraries = changed+len(c.keys), libraries || c.libraries
+	}
+	if libraries {
+		changed++
+		if err := f.copyLibraries(ctx, false); err != nil {
+			return 0, 0, err
+		}
+	}
+	if err := f.flush(); err != nil {
+		return 0, 0, err
+	}
+	for i, s := range f.servers {
+		if positions[i] != s.saved && (time.Since(s.when) > saveEvery || ended != nil || libraries) {
+			if err := f.save(s, positions[i]); err != nil {
+				return 0, 0, err
+			}
+		}
+	}
+	if !oldest.IsZero() {
+		lag = time.Since(oldest)
+	}
+	return lag, changed, ended
+}
+
+// flush waits for the writes, and fails if anything has not arrived.
+func (f *Follower) flush() error {
+	if err := f.Loader.Flush(); err != nil {
+		return err
+	}
+	if refused := f.Loader.Refused(); refused.Count > 0 {
+		return fmt.Errorf("cannot copy %s", &refused)
+	}
+	return nil
+}
+
+func (f *Follower) copyKeys(ctx context.Context, s *followed, keys map[place]struct{}) error {
+	byDB := map[int][][]byte{}
+	for k := range keys {
+		if !f.Loader.Rules.SkipDatabases[k.db] {
+			byDB[k.db] = append(byDB[k.db], []byte(k.key))
+		}
+	}
+	for db, keys := range byDB {
+		if err := f.readers.fetch(ctx, s.origin, db, keys, f.put, f.Loader.Flush); err != nil {
+			return err
+		}
+	}
+	if len(keys) == 0 || len(f.servers) == 1 {
+		return nil
+	}
+	return f.Loader.Flush() // a key that has moved is read again for the next server, and the newer value must be written last
+}
+
+// put makes a key of the cluster what it is at the server.
+func (f *Follower) put(e *rdb.Entry) error {
+	l := f.Loader
+	if e.Exists() {
+		switch v := l.Rules.judge(e, time.Now()); {
+		case v == taken:
+			return l.Take(e)
+		case v.isMisfit():
+			l.refuse(Describe(e), v.advice(e))
+			return nil
+		}
+	}
+	if !l.Rules.hasDatabase(e.DB) {
+		return nil
+	}
+	// The key is deleted, has expired, or now has a type that is left out: an earlier value must not stay.
+	name := l.Rules.appendName(nil, e)
+	return l.writer.Write(name, func(dst []byte) []byte { return respclient.AppendCommand(dst, words("DEL", name)...) })
+}
+
+// copyLibraries copies the function libraries of all servers. These differ while a change is rolled out, but not in the end.
+func (f *Follower) copyLibraries(ctx context.Context, final bool) error {
+	if f.Loader.Rules.SkipTypes[rdb.Function] {
+		return nil
+	}
+	all := libraries{}
+	for _, s := range f.servers {
+		var own libraries
+		err := f.readers.retry(ctx, s.origin, func(r *reader) (err error) {
+			own, err = r.libraries(ctx)
+			return err
+		})
+		if final && isRefusal(err) {
+			return nil // the snapshot has brought them, and a change would have failed to be copied
+		} else if err != nil {
+			return fmt.Errorf("read the function libraries of %s: %w. Leave them out with --skip-types function", s.origin, err)
+		}
+		for name, code := range own {
+			if other, ok := all[name]; ok && final && !slices.Equal(other, code) {
+				return fmt.Errorf("the primaries have different code for function library %q: load the same on all of them", name)
+			}
+			all[name] = code
+		}
+	}
+	return f.Loader.syncLibraries(all)
+}
+
+// save writes a server's checkpoint.
+func (f *Follower) save(s *followed, at Position) error {
+	text, err := (&checkpoint{at, s.rules, f.Loader.Libraries()}).encode()
+	if err != nil {
+		return err
+	}
+	keys := []string{checkpointPrefix + s.origin.address}
+	if s.shared {
+		keys = append(keys, checkpointPrefix+at.ID)
+	}
+	for _, key := range keys {
+		if _, err := f.Loader.writer.Do([]byte(key), words("SET", key, text, "EX", number(int64(checkpointFor/time.Second)))); err != nil {
+			return err
+		}
+		if !slices.Contains(s.keys, key) {
+			s.keys = append(s.keys, key)
+		}
+	}
+	s.saved, s.when = at, time.Now()
+	return nil
+}
+
+// Servers returns the addresses of the servers that are followed.
+func (f *Follower) Servers() (addresses []string) {
+	for _, s := range f.servers {
+		addresses = append(addresses, s.origin.address)
+	}
+	return addresses
+}
+
+// Close ends the following.
+func (f *Follower) Close() error {
+	f.stop()
+	f.listening.Wait()
+	f.readers.close()
+	return f.Loader.Close()
+}

@@ -1,0 +1,106 @@
+package redisimport
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/respclient"
+	"github.com/ringkv/ringkv/test/need"
+)
+
+// startRedis starts a real server and returns where it is.
+func startRedis(t *testing.T) *Origin {
+	t.Helper()
+	path := need.Program(t, "redis-server", "redis-server")
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	require.NoError(t, l.Close())
+	_, port, err := net.SplitHostPort(l.Addr().String())
+	require.NoError(t, err)
+	cmd := exec.Command(path, "--port", port, "--bind", "127.0.0.1", "--save", "", "--dir", t.TempDir(), "--repl-diskless-sync-delay", "0")
+	require.NoError(t, cmd.Start())
+	t.Cleanup(func() {
+		require.NoError(t, cmd.Process.Kill())
+		require.Error(t, cmd.Wait(), "it was killed")
+	})
+	o, err := ParseOrigin("redis://127.0.0.1:"+port, "")
+	require.NoError(t, err)
+	require.Eventually(t, func() bool {
+		conn, _, err := o.connect(t.Context())
+		return err == nil && conn.Close() == nil
+	}, 10*time.Second, 10*time.Millisecond)
+	return o
+}
+
+func tell(t *testing.T, conn *respclient.Conn, lines ...string) {
+	t.Helper()
+	for _, line := range lines {
+		_, err := conn.Do(t.Context(), strings.Fields(line)...)
+		require.NoError(t, err, line)
+	}
+}
+
+// change sends commands of all kinds, that are about few keys so that they meet.
+func change(t *testing.T, conn *respclient.Conn, random *rand.Rand, n int) {
+	for range n {
+		a, b := random.IntN(20), random.IntN(20)
+		tell(t, conn, []string{
+			fmt.Sprintf("INCR n%d", a), fmt.Sprintf("RPUSH l%d %d", a, b), fmt.Sprintf("LPOP l%d", a), fmt.Sprintf("HINCRBY h%d f%d 1", a, b),
+			fmt.Sprintf("ZINCRBY z%d 1.5 m%d", a, b), fmt.Sprintf("SADD s%d %d", a, b), fmt.Sprintf("SUNIONSTORE u%d s%d s%d", a, a, b),
+			fmt.Sprintf("DEL n%d l%d", a, b), fmt.Sprintf("SET e%d x PX 20", a), fmt.Sprintf("PFADD p%d %d", a, b),
+		}[random.IntN(10)])
+	}
+}
+
+// TestTheClusterFollowsAServer through breaks, and goes on where another process ended.
+func TestTheClusterFollowsAServer(t *testing.T) {
+	origin, s := startRedis(t), serve(t, sometimes(1))
+	conn, _, err := origin.connect(t.Context())
+	require.NoError(t, err)
+	defer conn.Close()
+	random := rand.New(rand.NewPCG(1, 0))
+	change(t, conn, random, 300)
+	for round := range 3 {
+		ctx, stop := context.WithCancel(t.Context())
+		l := &Loader{Replace: true}
+		f, source, err := Follow(ctx, origin, l, s.options(), func() error { return nil }, io.Discard)
+		require.NoError(t, err)
+		require.Equal(t, round == 0, source != nil, "the first one begins")
+		if source != nil {
+			change(t, conn, random, 100)
+			require.NoError(t, l.Load(source))
+			require.NoError(t, source.Close())
+		}
+		change(t, conn, random, 300)
+		tell(t, conn, "CLIENT KILL TYPE replica")
+		change(t, conn, random, 300)
+		_, _, err = f.Copy(ctx)
+		require.NoError(t, err)
+		change(t, conn, random, 100)
+		compared, err := f.CutOver(ctx, time.Minute, s.options())
+		require.NoError(t, err)
+		require.Greater(t, compared, 20)
+		tell(t, conn, "CLIENT UNPAUSE")
+		stop()
+		_ = f.Close() // the end of the context
+	}
+	l := new(Loader)
+	again := serve(t, nil)
+	require.NoError(t, l.Open(t.Context(), again.options()))
+	require.NoError(t, l.Load(Scan(t.Context(), origin)))
+	require.NoError(t, l.Close())
+	do(s.c, "DEL ringkv.import:"+origin.String())
+	require.EventuallyWithT(t, func(c *assert.CollectT) { // the last keys may expire between two looks
+		assert.Equal(c, content(t, again.c), content(t, s.c))
+	}, 10*time.Second, 20*time.Millisecond)
+}

@@ -1,0 +1,152 @@
+package redisimport
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/rdb"
+)
+
+// history is append-only files: mostly a snapshot, and the commands since. Keys of the snapshot that no
+// command names go their way as those of any other; the rest is put together in memory first.
+type history struct {
+	progress
+	parts   []string // in their order
+	writer  string
+	remarks []string
+	done    *replay // nil: nothing was executed yet
+	touched map[place]bool
+	all     bool // commands may have changed any key
+}
+
+// Writer implements Source.
+func (h *history) Writer() string { return h.writer }
+
+// Remarks implements Source.
+func (h *history) Remarks() []string { return h.remarks }
+
+// Close implements Source.
+func (h *history) Close() error { return nil }
+
+// Each implements Source.
+func (h *history) Each(f func(*rdb.Entry) error) error {
+	if h.done == nil {
+		if err := h.replay(); err != nil {
+			return err
+		}
+	}
+	err := h.walk(func(e *rdb.Entry) error {
+		if h.isTouched(e) {
+			return nil
+		}
+		return f(e)
+	}, nil)
+	if err != nil {
+		return err
+	}
+	return h.done.each(f)
+}
+
+func (h *history) isTouched(e *rdb.Entry) bool {
+	return e.Foreign == rdb.Function || h.all || h.touched[place{e.DB, string(e.Key)}]
+}
+
+func (h *history) misfits(r *Rules) []string { return h.done.misfits(r) }
+
+// replay executes the commands on what they are about.
+func (h *history) replay() error {
+	h.touched = map[place]bool{}
+	db := 0
+	err := h.walk(nil, func(args [][]byte) {
+		e := effectOf(args, &db)
+		h.all = h.all || e.allDatabases || len(e.databases) > 0 || e.undeclared
+		if e.unknown && len(args) > 1 {
+			e.written = []place{{db, string(args[1])}}
+		}
+		for _, key := range slices.Concat(e.written, e.read) {
+			h.touched[key] = true
+		}
+	})
+	if err != nil {
+		return err
+	}
+	done := newReplay(false)
+	err = h.walk(func(e *rdb.Entry) error {
+		if h.isTouched(e) {
+			done.add(e)
+		}
+		return nil
+	}, func(args [][]byte) { _ = done.run(args) }) // misfits reports what failed
+	if h.done = done; done.multi && len(h.remarks) == 0 {
+		h.remark("The log ends inside a transaction, which is left out, as Redis does.")
+	}
+	return err
+}
+
+func (h *history) remark(text string) {
+	if !slices.Contains(h.remarks, text) {
+		h.remarks = append(h.remarks, text)
+	}
+}
+
+// walk reads all files. Without a function for entries snapshots are only passed over.
+func (h *history) walk(entry func(*rdb.Entry) error, command func(args [][]byte)) error {
+	for i, path := range h.parts {
+		if err := h.walkPart(path, entry, command); err != nil {
+			if errors.Is(err, errCut) && i == len(h.parts)-1 {
+				h.remark(path + " ends in the middle of a command, which is left out, as Redis does.")
+				return nil
+			}
+			return fmt.Errorf("%s: %w", path, err)
+		}
+	}
+	return nil
+}
+
+func (h *history) walkPart(path string, entry func(*rdb.Entry) error, command func(args [][]byte)) error {
+	file, err := openCounted(path, &h.progress)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	in, err := unpack(file)
+	if err != nil {
+		return err
+	}
+	if head, _ := in.Peek(len("REDIS")); isSnapshot(head) {
+		snapshot, err := rdb.NewFile(in)
+		if err != nil {
+			return err
+		}
+		if entry == nil {
+			entry = func(*rdb.Entry) error { return nil }
+		}
+		if err := eachEntry(snapshot, entry); err != nil {
+			return err
+		}
+		h.writer = writerOf(snapshot)
+		in = bufio.NewReaderSize(io.MultiReader(bytes.NewReader(bytes.Clone(snapshot.Rest())), in), 256<<10)
+	}
+	if command == nil {
+		return nil
+	}
+	for commands := (&commandReader{in: in}); ; {
+		args, err := commands.next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		command(args)
+	}
+}
+
+// isSnapshot tells whether a file begins as a snapshot does.
+func isSnapshot(head []byte) bool {
+	return bytes.HasPrefix(head, []byte("REDIS")) || bytes.HasPrefix(head, []byte("VALKE"))
+}

@@ -1,0 +1,87 @@
+package redisimport
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/respclient"
+)
+
+// keyFinder asks a server for the keys of commands that ringkv does not have.
+type keyFinder struct {
+	origin *Origin
+	conn   *respclient.Conn
+	ranges map[string]keyRange // by command
+}
+
+// keyRange is where a command's keys are. If step is 0, the server has to look at the arguments.
+type keyRange struct{ first, last, step int }
+
+func (f *keyFinder) close() {
+	if f.conn != nil {
+		_ = f.conn.Close() // it has only read
+	}
+}
+
+func (f *keyFinder) ask(ctx context.Context, words ...string) (reply *respclient.Reply, err error) {
+	if f.conn == nil {
+		if f.conn, _, err = f.origin.connect(ctx); err != nil {
+			return nil, err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, fetchTime)
+	defer cancel()
+	return f.conn.Do(ctx, words...)
+}
+
+func (f *keyFinder) keys(ctx context.Context, args [][]byte, db int) (keys []place, err error) {
+	r, err := f.rangeOf(ctx, commandName(args))
+	if err != nil {
+		return nil, err
+	}
+	if r.step > 0 {
+		if r.last < 0 {
+			r.last += len(args)
+		}
+		for i := r.first; i <= r.last && i < len(args); i += r.step {
+			keys = append(keys, place{db, string(args[i])})
+		}
+		return keys, nil
+	}
+	question := []string{"COMMAND", "GETKEYS"}
+	for _, arg := range args {
+		question = append(question, string(arg))
+	}
+	reply, err := f.ask(ctx, question...)
+	if err != nil && !isRefusal(err) { // a command without keys is refused
+		return nil, err
+	}
+	for i := range reply.Elements {
+		keys = append(keys, place{db, string(reply.Elements[i].Text)})
+	}
+	return keys, nil
+}
+
+func (f *keyFinder) rangeOf(ctx context.Context, name string) (r keyRange, err error) {
+	if r, known := f.ranges[name]; known {
+		return r, nil
+	}
+	reply, err := f.ask(ctx, "COMMAND", "INFO", name)
+	switch {
+	case err != nil && !isRefusal(err):
+		return r, err
+	case err == nil && len(reply.Elements) == 1 && len(reply.Elements[0].Elements) >= 6:
+		about := reply.Elements[0].Elements
+		movable := slices.ContainsFunc(about[2].Elements, func(flag respclient.Reply) bool { return string(flag.Text) == "movablekeys" })
+		if first := int(parse(about[3].Text)); first > 0 && !movable {
+			r = keyRange{first, int(parse(about[4].Text)), int(parse(about[5].Text))}
+		}
+	case singleKeyCommands[name] || foreignType(name) != "": // the user may not run COMMAND
+		r = keyRange{1, 1, 1}
+	}
+	if f.ranges == nil {
+		f.ranges = map[string]keyRange{}
+	}
+	f.ranges[name] = r
+	return r, nil
+}

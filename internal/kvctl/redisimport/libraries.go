@@ -1,0 +1,126 @@
+package redisimport
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kv/types/scripts"
+	"github.com/ringkv/ringkv/internal/respclient"
+)
+
+// libraries maps the names of function libraries to their code.
+type libraries map[string][]byte
+
+// parseLibraries reads the reply of FUNCTION DUMP.
+func parseLibraries(payload []byte) (libraries, error) {
+	if !rdb.IsSound(payload) {
+		return nil, errors.New("the reply to FUNCTION DUMP has a wrong checksum")
+	}
+	codes, ok := rdb.ReadLibraries(payload)
+	if !ok {
+		return nil, errors.New("the reply to FUNCTION DUMP has an unknown format")
+	}
+	all := libraries{}
+	for _, code := range codes {
+		all[string(rdb.LibraryEntry(code).Key)] = code
+	}
+	return all, nil
+}
+
+func (l libraries) each(f func(*rdb.Entry) error) error {
+	for _, name := range slices.Sorted(maps.Keys(l)) {
+		if err := f(rdb.LibraryEntry(l[name])); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// function executes a FUNCTION command.
+func (s *scratch) function(args [][]byte) ([]byte, error) {
+	var refusal command.Reply
+	spec := catalog.Commands.Resolve(args, &refusal)
+	if spec == nil {
+		return nil, replyError(&refusal)
+	}
+	internal := "ringkv.scripts"
+	if spec.IsWrite() {
+		internal, args = "ringkv.library", scripts.LibraryChange(args, command.LatestFormat)
+	}
+	return s.run(catalog.Commands.Lookup([]byte(internal)), append(words(internal), args...))
+}
+
+func (s *scratch) libraries() (libraries, error) {
+	reply, err := s.function(words("FUNCTION", "DUMP"))
+	if err != nil {
+		return nil, err
+	}
+	return parseLibraries(bulk(reply))
+}
+
+// libraries returns a server's function libraries. Servers before Redis 7 have none.
+func (r *reader) libraries(ctx context.Context) (libraries, error) {
+	reply, err := r.conn.Do(ctx, "FUNCTION", "DUMP")
+	if refusal, ok := errors.AsType[respclient.ServerError](err); ok && strings.Contains(string(refusal), "unknown command") {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return parseLibraries(reply.Text)
+}
+
+// takeLibrary loads a library, unless the cluster has the same already.
+func (l *Loader) takeLibrary(e *rdb.Entry) error {
+	name := string(e.Key)
+	reply, err := l.writer.Do(nil, words("FUNCTION", "DUMP"))
+	if err != nil {
+		return fmt.Errorf("read the cluster's function libraries: %w", err)
+	}
+	existing, err := parseLibraries(reply.Text)
+	if err != nil {
+		return err
+	}
+	code, exists := existing[name]
+	switch {
+	case bytes.Equal(code, e.Code):
+	case exists && !l.Replace:
+		l.refuse(Describe(e), "the cluster has it with different code; --replace overwrites it")
+		return nil
+	default:
+		_, err := l.writer.Do(nil, words("FUNCTION", "LOAD", "REPLACE", e.Code))
+		if refusal, ok := errors.AsType[respclient.ServerError](err); ok {
+			l.refuse(Describe(e), string(refusal))
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+	l.libraries[name] = true
+	return nil
+}
+
+// Libraries returns the names of the function libraries that have arrived.
+func (l *Loader) Libraries() []string { return slices.Sorted(maps.Keys(l.libraries)) }
+
+// syncLibraries makes the imported libraries equal to the source's. Other libraries of the cluster are left alone.
+func (l *Loader) syncLibraries(source libraries) error {
+	for name := range l.libraries {
+		if source[name] != nil {
+			continue
+		}
+		if _, err := l.writer.Do(nil, words("FUNCTION", "DELETE", name)); err != nil && !strings.Contains(err.Error(), "not found") {
+			return fmt.Errorf("delete function library %q: %w", name, err)
+		}
+		delete(l.libraries, name)
+	}
+	return source.each(l.takeLibrary)
+}

@@ -1,0 +1,294 @@
+package redisimport
+
+import (
+	"bytes"
+	"compress/gzip"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
+
+const realFile = "../../kv/rdb/testdata/redis74.rdb"
+
+// fits are rules by which everything else in realFile fits.
+func fits() Rules {
+	return Rules{Prefixes: map[int]string{3: "three:"}, SkipTypes: map[string]bool{"stream": true, "function": true}}
+}
+
+func load(t *testing.T, path string, l *Loader, s *server) {
+	t.Helper()
+	source, err := Open(path, nil)
+	require.NoError(t, err)
+	found, err := Check(t.Context(), source, &l.Rules)
+	require.NoError(t, err)
+	require.Empty(t, found.Misfits())
+	require.NoError(t, l.Open(t.Context(), s.options()))
+	require.NoError(t, l.Load(source))
+	require.NoError(t, l.Close())
+	require.Zero(t, l.Refused().Count, "%v", l.Refused())
+	require.Equal(t, found.Taken, l.Written.Load()+l.Kept.Load())
+	require.NoError(t, source.Close())
+}
+
+// writeFile writes what a store has, as Redis would.
+func writeFile(t *testing.T, path string, c *command.Context) {
+	t.Helper()
+	var state, file bytes.Buffer
+	snapshot := c.Store.Snapshot()
+	defer snapshot.Release()
+	_, err := snapshot.WriteTo(&state)
+	require.NoError(t, err)
+	w := rdb.NewWriter(&file)
+	require.NoError(t, store.EachRecord(&state, w.Add))
+	require.NoError(t, w.Close())
+	require.NoError(t, os.WriteFile(path, file.Bytes(), 0o600))
+}
+
+// TestEverythingArrivesWhateverBreaks: large collections come in parts, and a part that was written twice
+// must not be there twice.
+func TestEverythingArrivesWhateverBreaks(t *testing.T) {
+	old := newContext()
+	for _, fill := range []string{"RPUSH list", "SADD set", "HSET hash f", "ZADD zset 1"} {
+		for i := range 5 {
+			name, more, _ := strings.Cut(fill, " ")
+			key, before, _ := strings.Cut(more, " ")
+			args := words(name, key)
+			for n := range 1000 {
+				if before != "" {
+					args = append(args, fmt.Appendf(nil, "%d", i*1000+n))
+				}
+				args = append(args, fmt.Appendf(nil, "%d%0500d", i*1000+n, 0))
+			}
+			require.Equal(t, byte(':'), execute(old, args)[0])
+		}
+	}
+	do(old, "PEXPIREAT zset 5000000000000")
+	do(old, "HPEXPIREAT hash 5000000000000 FIELDS 1 7")
+	path := filepath.Join(t.TempDir(), "dump.rdb")
+	writeFile(t, path, old)
+	for seed := range uint64(2) {
+		s := serve(t, sometimes(seed))
+		l := &Loader{Replace: true}
+		load(t, path, l, s)
+		require.Equal(t, content(t, old), content(t, s.c), "seed %d", seed)
+		l = &Loader{Rules: fits(), Replace: true}
+		load(t, realFile, l, s)
+		require.Equal(t, ":24", do(s.c, "DBSIZE"), "seed %d", seed)
+	}
+}
+
+func TestKeysThatAreThereStayUnlessReplaced(t *testing.T) {
+	old := newContext()
+	long := strings.Repeat("x", 900_000)
+	do(old, "SET string new")
+	do(old, "SADD set new")
+	do(old, "RPUSH list "+long+" "+long+" "+long)
+	path := filepath.Join(t.TempDir(), "dump.rdb")
+	writeFile(t, path, old)
+	s := serve(t, nil)
+	for _, key := range []string{"string", "set", "list"} {
+		do(s.c, "SET "+key+" old")
+	}
+	l := new(Loader)
+	load(t, path, l, s)
+	require.EqualValues(t, 3, l.Kept.Load())
+	require.Equal(t, ":3", do(s.c, "EXISTS string set list"))
+	require.Equal(t, ":3", do(s.c, "DBSIZE"), "nothing is left behind")
+	require.Equal(t, "$3 old", do(s.c, "GET list"))
+	l = &Loader{Replace: true}
+	load(t, path, l, s)
+	require.Equal(t, content(t, old), content(t, s.c))
+}
+
+const library = "#!lua name=%s\nredis.register_function('%[1]s', function() return %d end)"
+
+func TestLibrariesArriveOrAreNamed(t *testing.T) {
+	s := serve(t, nil)
+	for range 2 {
+		l := new(Loader)
+		load(t, realFile, l, s)
+		require.Equal(t, []string{"mylib"}, l.Libraries())
+		require.Contains(t, do(s.c, "FUNCTION LIST"), "mylib")
+	}
+
+	l := new(Loader)
+	require.NoError(t, l.Open(t.Context(), s.options()))
+	require.NoError(t, l.Take(rdb.LibraryEntry(fmt.Appendf(nil, library, "mylib", 7))))
+	require.NoError(t, l.Close())
+	const want = `function library "mylib" (the cluster has it with different code; --replace overwrites it)`
+	require.Equal(t, []string{want}, l.Refused().Names)
+
+	found, err := Check(t.Context(), entries{all: []*rdb.Entry{rdb.LibraryEntry([]byte("#!js name=other\n"))}}, new(Rules))
+	require.NoError(t, err)
+	require.Len(t, found.Misfits(), 1)
+	require.Contains(t, found.Misfits()[0], `function library "other" fails`)
+}
+
+// entries is a source in memory.
+type entries struct {
+	Source
+	all []*rdb.Entry
+}
+
+func (s entries) Each(f func(*rdb.Entry) error) error {
+	for _, e := range s.all {
+		if err := f(e); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// listEntry returns a list, or a part of one.
+func listEntry(key string, more bool, elements ...string) *rdb.Entry {
+	payload := rdb.Begin(nil, store.List, len(elements))
+	for _, element := range elements {
+		payload = rdb.AppendString(payload, []byte(element))
+	}
+	e := &rdb.Entry{Key: []byte(key), More: more}
+	e.TakePayload(rdb.End(payload, 0))
+	return e
+}
+
+func TestAKeyWithABadPartLeavesNothingBehind(t *testing.T) {
+	long, broken := listEntry("long", false, "b"), listEntry("broken", true, "b")
+	long.Longest, broken.Value = MaxBytes+1, broken.Value[:2]
+	source := entries{all: []*rdb.Entry{
+		listEntry("long", true, "a"), long, listEntry("next", false, "x"), listEntry("empty", false),
+		listEntry("broken", true, "a"), broken, listEntry("broken", false, "c"), listEntry("last", false, "y"),
+		{Key: []byte("late"), Foreign: "array"},
+	}}
+	s, l := serve(t, nil), &Loader{Rules: Rules{SkipLong: true}}
+	found, err := Check(t.Context(), source, &l.Rules)
+	require.NoError(t, err)
+	require.Equal(t, []int64{2, 1, 1, 1}, []int64{found.Taken, found.Skipped, found.Empty.Count, found.Unreadable.Count})
+	require.NoError(t, l.Open(t.Context(), s.options()))
+	require.NoError(t, l.Load(source))
+	require.NoError(t, l.Close())
+	require.Equal(t, ":2", do(s.c, "DBSIZE"))
+	require.Equal(t, "*1 $1 x", do(s.c, "LRANGE next 0 -1"))
+	require.Equal(t, "*1 $1 y", do(s.c, "LRANGE last 0 -1"))
+	require.Equal(t, []string{
+		`"broken" (the value is damaged)`, `"late" (a cluster has no type array; leave it out with --skip-types array)`,
+	}, l.Refused().Names)
+}
+
+func TestARetriedWriteIsCountedAsWhatItWas(t *testing.T) {
+	old := newContext()
+	for _, line := range []string{"SET new 1", "RPUSH list a", "SET there 1"} {
+		do(old, line)
+	}
+	path := filepath.Join(t.TempDir(), "dump.rdb")
+	writeFile(t, path, old)
+	commands := 0
+	s := serve(t, func() trouble {
+		if commands++; commands <= 3 {
+			return unsure
+		}
+		return none
+	})
+	do(s.c, "SET there 2")
+	l := new(Loader)
+	load(t, path, l, s)
+	require.EqualValues(t, 2, l.Written.Load())
+	require.Equal(t, Sample{1, []string{`"there"`}}, l.KeptKeys())
+}
+
+// TestAStreamArrivesInParts with its groups and pending entries, also those whose entry is gone, while every second part is retried.
+func TestAStreamArrivesInParts(t *testing.T) {
+	old := newContext()
+	old.Now -= 60_000
+	for i := 1; i <= 6000; i++ {
+		do(old, fmt.Sprintf("XADD s %d-1 f %d", i, i))
+	}
+	for _, line := range []string{
+		"XGROUP CREATE s g 0", "XGROUP CREATE s h 0", "XGROUP CREATE s idle $", "XGROUP CREATECONSUMER s idle c",
+		"XREADGROUP GROUP g a COUNT 2500 STREAMS s >", "XREADGROUP GROUP g b STREAMS s >", "XREADGROUP GROUP h a COUNT 5000 STREAMS s >",
+		"XCLAIM s g b 0 1500-1 IDLE 5000 RETRYCOUNT 7", "XACK s g 2000-1", "PEXPIREAT s 5000000000000", "XTRIM s MINID 1200",
+		"COPY s deleted", "XDEL deleted 3000-1 6000-1", "COPY s emptied", "XTRIM emptied MAXLEN 0",
+	} {
+		require.NotEqual(t, byte('-'), do(old, line)[0], line)
+	}
+	path := filepath.Join(t.TempDir(), "dump.rdb")
+	writeFile(t, path, old)
+	commands := 0
+	s := serve(t, func() trouble {
+		if commands++; commands%3 == 2 {
+			return []trouble{unsure, hangUp}[commands%2]
+		}
+		return none
+	})
+	load(t, path, new(Loader), s)
+	old.Now = s.c.Now
+	require.Equal(t, ":3", do(s.c, "DBSIZE"))
+	for _, key := range []string{"s", "deleted", "emptied"} {
+		for _, line := range []string{
+			"XRANGE %s - +", "XINFO GROUPS %s", "XPENDING %s g - + 10000", "XPENDING %s h - + 10000", "PEXPIRETIME %s", "XINFO STREAM %s",
+		} {
+			line = fmt.Sprintf(line, key)
+			want, got := treeSize.ReplaceAllString(do(old, line), ""), treeSize.ReplaceAllString(do(s.c, line), "")
+			require.True(t, want == got, "%s:\n%.400s\n%.400s", line, want, got)
+		}
+	}
+}
+
+var treeSize = regexp.MustCompile(`radix-tree-\w+ :\d+`)
+
+func TestDatabasesKeepTheirNumbers(t *testing.T) {
+	s := serve(t, nil)
+	l := &Loader{Rules: Rules{SkipTypes: fits().SkipTypes}}
+	load(t, realFile, l, s)
+	require.Equal(t, 1, s.c.Store.Database(3).Keys)
+	_, there := s.c.Store.Get(ring.Spread.Stored(nil, 3, []byte("other")))
+	require.True(t, there)
+
+	again := filepath.Join(t.TempDir(), "dump.rdb")
+	writeFile(t, again, s.c)
+	copied := serve(t, nil)
+	load(t, again, new(Loader), copied)
+	require.Equal(t, content(t, s.c), content(t, copied.c))
+
+	f := &Findings{Homeless: map[int]*Sample{}}
+	e := &rdb.Entry{DB: 16, Key: []byte("k")}
+	f.note(e, new(Rules).judge(e, time.Now()), false)
+	require.Equal(t, []string{`database 16, where a cluster has 0 to 15, with 1 key: "k" of database 16. Put a prefix before them with --db 16=PREFIX, or leave out with --skip-db 16`}, f.Misfits())
+}
+
+func TestPackedFilesAndTheStandardInputAreRead(t *testing.T) {
+	whole, err := os.ReadFile(realFile)
+	require.NoError(t, err)
+	var packed bytes.Buffer
+	z := gzip.NewWriter(&packed)
+	_, err = z.Write(whole)
+	require.NoError(t, err)
+	require.NoError(t, z.Close())
+	t.Setenv("TMPDIR", t.TempDir())
+	for _, in := range []io.Reader{bytes.NewReader(whole), &packed} {
+		source, err := Open("-", in)
+		require.NoError(t, err)
+		rules := fits()
+		found, err := Check(t.Context(), source, &rules)
+		require.NoError(t, err)
+		require.EqualValues(t, 24, found.Taken)
+		require.NoError(t, source.Close())
+	}
+	left, err := os.ReadDir(os.Getenv("TMPDIR"))
+	require.NoError(t, err)
+	require.Empty(t, left)
+	_, err = Open("-", strings.NewReader("PK..."))
+	require.ErrorContains(t, err, "unpack it")
+	_, err = Open("load_test.go", nil)
+	require.ErrorContains(t, err, "no file of Redis or Valkey")
+}

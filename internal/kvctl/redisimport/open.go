@@ -1,0 +1,171 @@
+package redisimport
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/rdb"
+)
+
+// Open returns the source that a path is: a snapshot, an append-only file, its directory or manifest, or a text file of
+// commands. "-" is in, which is kept in a temporary file until Close.
+func Open(path string, in io.Reader) (Source, error) {
+	if path == "-" {
+		return openInput(in)
+	}
+	if info, err := os.Stat(path); err != nil {
+		return nil, err
+	} else if info.IsDir() {
+		return openFolder(path)
+	} else if !info.Mode().IsRegular() { // a pipe cannot be read twice
+		pipe, err := os.Open(path)
+		if err != nil {
+			return nil, err
+		}
+		defer pipe.Close()
+		return openInput(pipe)
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	unpacked, err := unpack(file)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	head, err := unpacked.Peek(len("REDIS"))
+	switch {
+	case err != nil && !errors.Is(err, io.EOF):
+		return nil, fmt.Errorf("%s: %w", path, err)
+	case isSnapshot(head):
+		snapshotFile, err := rdb.NewFile(unpacked)
+		if err == nil {
+			_, err = snapshotFile.Next() // the notes come first
+		}
+		if err != nil && !errors.Is(err, io.EOF) {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+		if notes := snapshotFile.Notes(); notes["aof-preamble"] == "1" || notes["aof-base"] == "1" {
+			return openLog(path), nil
+		}
+		return &snapshot{path: path}, nil
+	}
+	switch line := firstLine(unpacked); {
+	case bytes.HasPrefix(line, []byte("*")), line == nil && bytes.HasPrefix(head, []byte("#TS:")):
+		return openLog(path), nil
+	case bytes.HasPrefix(line, []byte("file ")) && bytes.Contains(line, []byte(" seq ")):
+		return asSource(openManifest(path))
+	case isCommand(line):
+		return &textFile{path: path}, nil
+	}
+	return nil, fmt.Errorf("%s is %w", path, errNoFormat)
+}
+
+var errNoFormat = errors.New("no file of Redis or Valkey: want a dump.rdb, an append-only file or its directory, or one command per line")
+
+const logWriter = "Redis or Valkey, as a log"
+
+// openLog opens a single append-only file.
+func openLog(path string) Source {
+	h := &history{parts: []string{path}, writer: logWriter}
+	manifests, _ := filepath.Glob(filepath.Join(filepath.Dir(path), "*.manifest"))
+	for _, manifest := range manifests {
+		if whole, err := openManifest(manifest); err == nil && len(whole.parts) > 1 && slices.Contains(whole.parts, filepath.Clean(path)) {
+			h.remark(fmt.Sprintf("This file is one of %d parts. To import all of the server's data, name %s.", len(whole.parts), manifest))
+		}
+	}
+	return h
+}
+
+// openFolder opens an append-only file of Redis 7 or later, which has several parts. A manifest says which:
+//
+//	file appendonly.aof.1.base.rdb seq 1 type b
+//	file appendonly.aof.1.incr.aof seq 1 type i
+func openFolder(path string) (Source, error) {
+	found, err := filepath.Glob(filepath.Join(path, "*.manifest"))
+	if err == nil && len(found) == 0 { // perhaps it is the server's own folder
+		found, err = filepath.Glob(filepath.Join(path, "*", "*.manifest"))
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(found) != 1 {
+		return nil, fmt.Errorf("%s has %d files with the ending .manifest: want the folder of an append-only file, such as appendonlydir, or name a file", path, len(found))
+	}
+	return asSource(openManifest(found[0]))
+}
+
+func asSource(h *history, err error) (Source, error) {
+	if err != nil {
+		return nil, err
+	}
+	return h, nil
+}
+
+func openManifest(path string) (*history, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	h := &history{writer: logWriter}
+	for line := range bytes.Lines(text) {
+		words, ok := command.SplitWords(nil, line)
+		if bytes.HasPrefix(line, []byte("#")) || ok && len(words) == 0 {
+			continue
+		}
+		about := map[string]string{}
+		for i := 0; i+1 < len(words); i += 2 {
+			about[string(words[i])] = string(words[i+1])
+		}
+		part := filepath.Join(filepath.Dir(path), filepath.Base(about["file"]))
+		switch kind := about["type"]; {
+		case !ok || about["file"] == "" || kind != "b" && kind != "i" && kind != "h":
+			return nil, fmt.Errorf("%s: cannot read the line %.200q", path, line)
+		case kind == "b":
+			h.parts = slices.Insert(h.parts, 0, part)
+		case kind == "i": // h is a part that a rewrite has replaced
+			h.parts = append(h.parts, part)
+		}
+	}
+	if len(h.parts) == 0 {
+		return nil, fmt.Errorf("%s names no files", path)
+	}
+	return h, nil
+}
+
+// input is a source that came by a pipe.
+type input struct {
+	Source
+	path string
+}
+
+// Close implements Source.
+func (i *input) Close() error { return errors.Join(i.Source.Close(), os.Remove(i.path)) }
+
+func (i *input) misfits(r *Rules) []string { return misfitsOf(i.Source, r) }
+
+func openInput(in io.Reader) (Source, error) {
+	file, err := os.CreateTemp("", "ringkv-import-")
+	if err != nil {
+		return nil, err
+	}
+	_, err = io.Copy(file, in)
+	if err = errors.Join(err, file.Close()); err == nil {
+		var s Source
+		if s, err = Open(file.Name(), nil); err == nil {
+			return &input{s, file.Name()}, nil
+		}
+	}
+	_ = os.Remove(file.Name()) // the error before says more
+	if errors.Is(err, errNoFormat) {
+		return nil, fmt.Errorf("the input is %w", errNoFormat)
+	}
+	return nil, fmt.Errorf("keep the standard input to read it twice (TMPDIR says where): %w", err)
+}

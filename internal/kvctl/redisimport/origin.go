@@ -1,0 +1,129 @@
+package redisimport
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/respclient"
+)
+
+// Origin is a server that runs, whose keys are taken over.
+type Origin struct {
+	// OnlyNode imports this server alone even if it is a node of a Redis Cluster.
+	OnlyNode bool
+
+	address string
+	login   respclient.Login
+	secure  *tls.Config // nil: without TLS
+}
+
+// ParseOrigin reads redis://USER:PASSWORD@HOST:PORT, or rediss:// for TLS. Without a password it is that of
+// the environment variable REDISCLI_AUTH. authorities is a file with certificates to trust; "": those of
+// the system.
+func ParseOrigin(text, authorities string) (*Origin, error) {
+	u, err := url.Parse(text)
+	if err != nil || u.Hostname() == "" || u.Scheme != "redis" && u.Scheme != "rediss" || strings.Trim(u.Path, "/") != "" {
+		return nil, errors.New("want redis://HOST:PORT, or rediss:// for TLS, with USER:PASSWORD@ before the host if needed")
+	}
+	port := u.Port()
+	if port == "" {
+		port = "6379"
+	}
+	o := &Origin{address: net.JoinHostPort(u.Hostname(), port), login: respclient.Login{Password: os.Getenv("REDISCLI_AUTH")}}
+	if password, ok := u.User.Password(); ok {
+		o.login = respclient.Login{User: u.User.Username(), Password: password}
+	}
+	if u.Scheme == "rediss" {
+		o.secure = &tls.Config{ServerName: u.Hostname(), MinVersion: tls.VersionTLS12}
+	}
+	if authorities == "" {
+		return o, nil
+	}
+	certificates, err := os.ReadFile(authorities)
+	if err != nil {
+		return nil, err
+	}
+	if o.secure == nil {
+		return nil, errors.New("certificates are for TLS: write rediss:// instead of redis://")
+	}
+	if o.secure.RootCAs = x509.NewCertPool(); !o.secure.RootCAs.AppendCertsFromPEM(certificates) {
+		return nil, fmt.Errorf("there is no certificate in %s", authorities)
+	}
+	return o, nil
+}
+
+// String is the server's address.
+func (o *Origin) String() string { return o.address }
+
+// at returns another server of the same Redis Cluster, with the same credentials. An address without a host is on o's host.
+func (o *Origin) at(host, port string) *Origin {
+	if host == "" || host == "?" {
+		host, _, _ = net.SplitHostPort(o.address)
+	}
+	other := *o
+	other.address = net.JoinHostPort(host, port)
+	if o.secure != nil && net.ParseIP(host) == nil { // nodes that announce an IP address have certificates for the name given
+		other.secure = o.secure.Clone()
+		other.secure.ServerName = host
+	}
+	return &other
+}
+
+// countedConn counts what is read.
+type countedConn struct {
+	net.Conn
+	read atomic.Int64
+}
+
+// Read implements net.Conn.
+func (c *countedConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	c.read.Add(int64(n))
+	return n, err
+}
+
+// connect connects, and logs in.
+func (o *Origin) connect(ctx context.Context) (*respclient.Conn, *countedConn, error) {
+	ctx, cancel := context.WithTimeout(ctx, connectTime)
+	defer cancel()
+	socket, err := new(net.Dialer).DialContext(ctx, "tcp", o.address)
+	if err != nil {
+		return nil, nil, err
+	}
+	if o.secure != nil {
+		secured := tls.Client(socket, o.secure)
+		if err := secured.HandshakeContext(ctx); err != nil {
+			_ = socket.Close() // of no use
+			return nil, nil, fmt.Errorf("%s: %w", o.address, err)
+		}
+		socket = secured
+	}
+	counted := &countedConn{Conn: socket}
+	conn := respclient.NewConn(counted)
+	if o.login.Given() {
+		command := o.login.Command()
+		if o.login.User == "" { // servers before Redis 6 know no users
+			command = []string{"AUTH", o.login.Password}
+		}
+		_, err = conn.Do(ctx, command...)
+	}
+	if err == nil {
+		_, err = conn.Do(ctx, "PING")
+	}
+	if err != nil {
+		_ = conn.Close() // nothing was asked yet
+		return nil, nil, fmt.Errorf("%s: %w", o.address, err)
+	}
+	return conn, counted, nil
+}
+
+const connectTime = 10 * time.Second

@@ -1,0 +1,186 @@
+package redisimport
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/respclient"
+)
+
+const (
+	// fetchKeys is how many keys are asked for at a time.
+	fetchKeys = 200
+	// fetchTime is how long the answers may take.
+	fetchTime = 2 * time.Minute
+)
+
+// reader reads keys of a server.
+type reader struct {
+	conn  *respclient.Conn
+	db    int
+	exact bool // it tells the moment at which a key expires, not only how long that is
+}
+
+func (o *Origin) reader(ctx context.Context) (*reader, error) {
+	conn, _, err := o.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	_, err = conn.Do(ctx, "PEXPIRETIME", "x")
+	_, moved := redirectOf(err)
+	return &reader{conn: conn, exact: err == nil || moved}, nil
+}
+
+func (r *reader) choose(ctx context.Context, db int) error {
+	if r.db == db {
+		return nil
+	}
+	_, err := r.conn.Do(ctx, "SELECT", strconv.Itoa(db))
+	if err == nil {
+		r.db = db
+	}
+	return err
+}
+
+// redirect is where a node of a Redis Cluster says that a key is.
+type redirect struct {
+	host, port string
+	ask        bool // the slot is being migrated there
+}
+
+func redirectOf(err error) (to redirect, ok bool) {
+	refusal, _ := errors.AsType[respclient.ServerError](err)
+	words := strings.Fields(string(refusal))
+	if len(words) != 3 || words[0] != "MOVED" && words[0] != "ASK" {
+		return to, false
+	}
+	colon := strings.LastIndexByte(words[2], ':')
+	return redirect{words[2][:max(colon, 0)], words[2][colon+1:], words[0] == "ASK"}, true
+}
+
+// errResharded is the error for keys that have moved where no redirect can be followed.
+var errResharded = errors.New("slots are moving between the nodes of the Redis Cluster")
+
+// fetch calls f for each of the keys as it is now. The entry of one that does not exist has no value.
+func (r *reader) fetch(ctx context.Context, db int, keys [][]byte, f func(*rdb.Entry) error) error {
+	moved, err := r.fetchOwn(ctx, db, keys, false, f)
+	if err == nil && len(moved) > 0 {
+		return fmt.Errorf("%w, or this node is a replica: run the command again when that is over", errResharded)
+	}
+	return err
+}
+
+// fetchOwn is fetch for the keys that this node has. It returns the others, by redirect. asking is for keys that an ASK has
+// redirected here.
+func (r *reader) fetchOwn(
+	ctx context.Context, db int, keys [][]byte, asking bool, f func(*rdb.Entry) error,
+) (map[redirect][][]byte, error) {
+	if err := r.choose(ctx, db); err != nil {
+		return nil, err
+	}
+	expiry := "PTTL"
+	if r.exact {
+		expiry = "PEXPIRETIME"
+	}
+	moved := map[redirect][][]byte{}
+	var deadline, payload respclient.Reply
+	for some := range slices.Chunk(keys, fetchKeys) {
+		var out []byte
+		for _, key := range some {
+			for _, name := range []string{expiry, "DUMP"} {
+				if asking {
+					out = respclient.AppendCommand(out, "ASKING")
+				}
+				out = respclient.AppendCommand(out, words(name, key)...)
+			}
+		}
+		if err := errors.Join(r.conn.SetDeadline(time.Now().Add(fetchTime)), r.conn.Write(out)); err != nil {
+			return nil, err
+		}
+		for _, key := range some {
+			err := r.read(asking, &deadline, &payload)
+			if to, ok := redirectOf(err); ok {
+				moved[to] = append(moved[to], key)
+				continue
+			} else if err != nil {
+				return nil, fmt.Errorf("read key %s: %w", describe(db, key), err)
+			}
+			e := rdb.Entry{DB: db, Key: key, ExpireAt: max(parse(deadline.Text), 0)}
+			if !r.exact && string(deadline.Text) != "-1" && string(deadline.Text) != "-2" {
+				e.ExpireAt += time.Now().UnixMilli()
+			}
+			if !payload.Null {
+				e.TakePayload(payload.Text)
+			}
+			if err := cmp.Or(f(&e), ctx.Err(), r.conn.SetDeadline(time.Now().Add(fetchTime))); err != nil { // f can take long
+				return nil, err
+			}
+		}
+	}
+	return moved, r.conn.SetDeadline(time.Time{})
+}
+
+// read reads all of the replies, and returns the first error among them.
+func (r *reader) read(asking bool, replies ...*respclient.Reply) (refusal error) {
+	for _, reply := range replies {
+		if asking {
+			if err := r.conn.Read(reply); err != nil {
+				return err
+			}
+		}
+		if err := r.conn.Read(reply); err != nil {
+			return err
+		}
+		refusal = cmp.Or(refusal, reply.Err())
+	}
+	return refusal
+}
+
+// scan calls f for the names of a database's keys, some at a time.
+func (r *reader) scan(ctx context.Context, db int, f func(keys [][]byte) error) error {
+	if err := r.choose(ctx, db); err != nil {
+		return err
+	}
+	for cursor := "0"; ; {
+		reply, err := r.conn.Do(ctx, "SCAN", cursor, "COUNT", "1000")
+		if err != nil {
+			return err
+		}
+		if len(reply.Elements) != 2 {
+			return respclient.ErrProtocol
+		}
+		cursor = string(reply.Elements[0].Text)
+		var keys [][]byte
+		for i := range reply.Elements[1].Elements {
+			keys = append(keys, bytes.Clone(reply.Elements[1].Elements[i].Text))
+		}
+		if err := f(keys); err != nil || cursor == "0" {
+			return err
+		}
+	}
+}
+
+// databases returns how many keys each database has, by number.
+func (r *reader) databases(ctx context.Context) (map[int]int64, error) {
+	reply, err := r.conn.Do(ctx, "INFO", "keyspace")
+	if err != nil {
+		return nil, err
+	}
+	all := map[int]int64{0: 0} // proxies list no databases
+	for line := range strings.Lines(string(reply.Text)) {
+		var db int
+		var keys int64
+		if _, err := fmt.Sscanf(line, "db%d:keys=%d", &db, &keys); err == nil {
+			all[db] = keys
+		}
+	}
+	return all, nil
+}

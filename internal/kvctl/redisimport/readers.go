@@ -1,0 +1,114 @@
+package redisimport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/rdb"
+)
+
+// readers reads keys from the servers that are followed. It reconnects, and follows the redirects of a Redis Cluster.
+type readers struct {
+	servers map[string]*Origin
+	open    map[string]*reader
+}
+
+func newReaders(servers []*Origin) *readers {
+	r := &readers{servers: map[string]*Origin{}, open: map[string]*reader{}}
+	for _, server := range servers {
+		r.servers[server.address] = server
+	}
+	return r
+}
+
+func (rs *readers) close() {
+	for _, r := range rs.open {
+		_ = r.conn.Close() // it has only read
+	}
+}
+
+// once calls f with a server's reader. After an error replies may be unread, so the connection is dropped.
+func (rs *readers) once(ctx context.Context, server *Origin, f func(*reader) error) (err error) {
+	r := rs.open[server.address]
+	if r == nil {
+		if r, err = server.reader(ctx); err != nil {
+			return err
+		}
+		rs.open[server.address] = r
+	}
+	if err = f(r); err != nil {
+		_ = r.conn.Close() // it has only read
+		delete(rs.open, server.address)
+	}
+	return err
+}
+
+// finalError is an error that retry does not retry.
+type finalError struct{ error }
+
+func (e finalError) Unwrap() error { return e.error }
+
+// retry is once, repeated while the server is unreachable.
+func (rs *readers) retry(ctx context.Context, server *Origin, f func(*reader) error) error {
+	var lost time.Time
+	for {
+		err := rs.once(ctx, server, f)
+		if _, final := errors.AsType[finalError](err); err == nil || final || !isBreak(err) {
+			return err
+		}
+		if lost.IsZero() {
+			lost = time.Now()
+		} else if time.Since(lost) > reconnectFor || !sleep(ctx, time.Second) {
+			return err
+		}
+	}
+}
+
+// mostRedirects is how often a key may be redirected. Nodes disagree for a moment at the end of a slot's migration.
+const mostRedirects = 100
+
+// fetch calls put for each of the keys as it is now, wherever it has moved. Before a key is passed to put a second time,
+// flush is called.
+func (rs *readers) fetch(ctx context.Context, server *Origin, db int, keys [][]byte, put func(*rdb.Entry) error, flush func() error) error {
+	type request struct {
+		server    *Origin
+		keys      [][]byte
+		ask       bool
+		redirects int
+	}
+	for queue := []request{{server: server, keys: keys}}; len(queue) > 0; queue = queue[1:] {
+		q := queue[0]
+		var moved map[redirect][][]byte
+		err := rs.retry(ctx, q.server, func(r *reader) (err error) {
+			moved, err = r.fetchOwn(ctx, db, q.keys, q.ask, func(e *rdb.Entry) error {
+				if err := put(e); err != nil {
+					return finalError{err}
+				}
+				return nil
+			})
+			if err != nil {
+				if err := flush(); err != nil {
+					return finalError{err}
+				}
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		for to, keys := range moved {
+			address := q.server.at(to.host, to.port).address
+			if rs.servers[address] == nil || q.redirects == mostRedirects {
+				return fmt.Errorf("key %s has moved to %s, where it cannot be followed: when the Redis Cluster is stable, "+
+					"run the command again with --replace and without --only-node", describe(db, keys[0]), address)
+			}
+			queue = append(queue, request{rs.servers[address], keys, to.ask, q.redirects + 1})
+		}
+		if len(moved) > 0 && q.redirects > 2 && !sleep(ctx, pause) {
+			return ctx.Err()
+		}
+	}
+	return nil
+}

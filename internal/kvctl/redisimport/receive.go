@@ -1,0 +1,64 @@
+package redisimport
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/ringkv/ringkv/internal/respclient"
+)
+
+// markBytes is how long the mark is that ends a file of unknown length.
+const markBytes = 40
+
+// Receive copies the file that a server sends after SYNC or PSYNC. Before it come empty lines as long as
+// the server is not ready, and then a line:
+//
+//	$length       so many bytes follow
+//	$EOF:mark     the file follows, and the mark; then the server waits
+func Receive(in *bufio.Reader, to io.Writer) error {
+	line := ""
+	for line == "" {
+		text, err := in.ReadString('\n')
+		if err != nil {
+			return fmt.Errorf("wait for the file: %w", err)
+		}
+		line = strings.TrimSpace(text)
+	}
+	if mark, ok := strings.CutPrefix(line, "$EOF:"); ok && len(mark) == markBytes {
+		return receiveMarked(in, to, []byte(mark))
+	}
+	length, err := strconv.ParseInt(strings.TrimPrefix(line, "$"), 10, 64)
+	switch {
+	case line[0] == respclient.Failure:
+		return respclient.ServerError(line[1:])
+	case line[0] != respclient.Bulk || err != nil || length < 0:
+		return fmt.Errorf("%w: %.100q where a file should begin", respclient.ErrProtocol, line)
+	}
+	_, err = io.CopyN(to, in, length)
+	return err
+}
+
+func receiveMarked(in *bufio.Reader, to io.Writer, mark []byte) error {
+	room := make([]byte, 256<<10)
+	kept := 0 // bytes at the beginning of room that may be some of the mark
+	for {
+		n, err := in.Read(room[kept:])
+		have := room[:kept+n]
+		if rest, ended := bytes.CutSuffix(have, mark); ended {
+			_, err := to.Write(rest)
+			return err
+		}
+		if err != nil {
+			return fmt.Errorf("the file broke off: %w", err)
+		}
+		kept = min(markBytes, len(have))
+		if _, err := to.Write(have[:len(have)-kept]); err != nil {
+			return err
+		}
+		copy(room, have[len(have)-kept:])
+	}
+}

@@ -1,0 +1,394 @@
+package redisimport
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
+
+// replay executes logged commands on scratch databases, and the cluster receives the result. So transactions stay atomic, and
+// the keys of one command need not share a slot.
+type replay struct {
+	now time.Time
+	// live lets keys expire as on a running server. It is for commands that a person wrote, as opposed to a server's log.
+	live bool
+
+	stores    map[int]*scratch
+	functions *scratch
+	db        int
+	queued    [][][]byte // since MULTI
+	multi     bool
+	elements  int64 // of the collection that is being added in parts
+
+	// unknown are the keys whose value the replay could not compute.
+	unknown map[place]unknownValue
+	// failed counts the commands that could not be executed and whose keys are not known, by description.
+	failed map[string]int
+	// failedFunctions counts the same for FUNCTION.
+	failedFunctions map[string]int
+}
+
+// unknownValue says why a key's value is not known. One of the fields is set.
+type unknownValue struct {
+	// foreign is the key's type, which ringkv does not have.
+	foreign string
+	// failure describes the command that could not be executed.
+	failure string
+}
+
+func newReplay(live bool) *replay {
+	return &replay{
+		now: time.Now(), live: live, stores: map[int]*scratch{}, functions: newScratch(),
+		unknown: map[place]unknownValue{}, failed: map[string]int{}, failedFunctions: map[string]int{},
+	}
+}
+
+func (p *replay) in(db int) *scratch {
+	if p.stores[db] == nil {
+		p.stores[db] = newScratch()
+	}
+	return p.stores[db]
+}
+
+func (p *replay) execute(db int, args [][]byte) ([]byte, error) {
+	s := p.in(db)
+	if !p.live {
+		return s.doLogged(args, p.now)
+	}
+	s.Now = p.now.UnixMilli()
+	return s.do(args)
+}
+
+// describeFailure names a command and its error, without the arguments that an "unknown command" error quotes.
+func describeFailure(args [][]byte, err error) string {
+	reason, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), "ERR "), " '")
+	if reason != "unknown command" {
+		reason = strings.TrimPrefix(err.Error(), "ERR ")
+	}
+	return strings.ToValidUTF8(strings.Map(printable, fmt.Sprintf("%.40s (%.200s)", commandName(args), reason)), "?")
+}
+
+func printable(r rune) rune {
+	if r < ' ' || r > '~' {
+		return '?'
+	}
+	return r
+}
+
+// add stores a snapshot's key, or a part of one.
+func (p *replay) add(e *rdb.Entry) {
+	at := place{e.DB, string(e.Key)}
+	switch {
+	case e.Foreign == rdb.Function:
+		_ = p.function(words("FUNCTION", "LOAD", "REPLACE", e.Code)) // it is counted
+	case e.Foreign != "":
+		p.unknown[at] = unknownValue{foreign: e.Foreign}
+	case !e.IsEmpty():
+		if err := p.restore(e); err != nil {
+			p.unknown[at] = unknownValue{failure: describeFailure(words("RESTORE"), err)}
+		}
+	}
+	if !e.More {
+		p.elements = 0
+	}
+}
+
+func (p *replay) restore(e *rdb.Entry) error {
+	if !isSound(e) {
+		return errors.New(damaged)
+	}
+	parts := growth(e.Key, e, &p.elements)
+	whole := p.elements == 0 && !e.More
+	if e.Kind == store.Stream {
+		s, _ := rdb.DecodeStream(e.Type, e.Value)
+		parts, whole = streamParts(e.Key, s), fitsRestore(e, s)
+	}
+	if whole {
+		_, err := p.execute(e.DB, words("RESTORE", e.Key, number(e.ExpireAt), e.AppendPayload(nil), "ABSTTL"))
+		return err
+	}
+	for part := range parts {
+		for _, args := range part {
+			if _, err := p.execute(e.DB, args); err != nil {
+				return err
+			}
+		}
+	}
+	_, err := p.execute(e.DB, expiryCommand(e.Key, e.ExpireAt))
+	return err
+}
+
+// run executes a command. If it fails, the replay also remembers which data is affected; see misfits.
+func (p *replay) run(args [][]byte) (err error) {
+	t, isTransfer := parseTransfer(args, p.db)
+	switch name := commandName(args); {
+	case name == "MULTI":
+		p.multi = true
+	case name == "DISCARD":
+		p.multi, p.queued = false, nil
+	case name == "EXEC":
+		queued := p.queued
+		p.multi, p.queued = false, nil
+		for _, args := range queued {
+			err = errors.Join(err, p.run(args))
+		}
+	case p.multi:
+		p.queued = append(p.queued, cloned(args))
+	case harmless[name]:
+	case name == "SELECT", name == "SWAPDB", name == "FLUSHDB", name == "FLUSHALL":
+		return p.onDatabases(name, args)
+	case name == "FUNCTION":
+		return p.function(args)
+	case isTransfer:
+		return p.transfer(t, args)
+	default:
+		return p.change(args)
+	}
+	return err
+}
+
+func (p *replay) fail(args [][]byte, err error) error {
+	failure := describeFailure(args, err)
+	p.failed[failure]++
+	return errors.New(failure)
+}
+
+func (p *replay) function(args [][]byte) error {
+	if _, err := p.functions.function(args); err != nil {
+		p.failedFunctions[describeFailure(args, err)]++
+		return errors.New(describeFailure(args, err))
+	}
+	return nil
+}
+
+func (p *replay) onDatabases(name string, args [][]byte) error {
+	var numbers []int
+	for _, arg := range args[1:] {
+		if n, ok := parseDatabase(arg); ok {
+			numbers = append(numbers, n)
+		}
+	}
+	switch {
+	case name == "FLUSHALL":
+		clear(p.stores)
+		clear(p.unknown)
+	case name == "FLUSHDB":
+		delete(p.stores, p.db)
+		maps.DeleteFunc(p.unknown, func(at place, _ unknownValue) bool { return at.db == p.db })
+	case name == "SELECT" && len(args) == 2 && len(numbers) == 1:
+		p.db = numbers[0]
+	case name == "SWAPDB" && len(args) == 3 && len(numbers) == 2:
+		a, b := numbers[0], numbers[1]
+		p.stores[a], p.stores[b] = p.in(b), p.in(a)
+		swapped := map[place]unknownValue{}
+		for at, value := range p.unknown {
+			if at.db == a || at.db == b {
+				at.db = a + b - at.db
+			}
+			swapped[at] = value
+		}
+		p.unknown = swapped
+	default:
+		return p.fail(args, errors.New("invalid database number"))
+	}
+	return nil
+}
+
+// transfer executes MOVE or COPY.
+func (p *replay) transfer(t transfer, args [][]byte) error {
+	_, toUnknown := p.unknown[t.to]
+	if _, exists := p.in(t.to.db).Store.Get([]byte(t.to.key)); (exists || toUnknown) && !t.replace {
+		return nil
+	}
+	if value, isUnknown := p.unknown[t.from]; isUnknown {
+		p.unknown[t.to] = value
+	} else {
+		payload, err := p.execute(t.from.db, words("DUMP", t.from.key))
+		if err == nil && bulk(payload) == nil {
+			return nil
+		}
+		if err == nil {
+			item, _ := p.in(t.from.db).Store.Get([]byte(t.from.key))
+			_, err = p.execute(t.to.db, words("RESTORE", t.to.key, number(item.ExpireAt), bulk(payload), "ABSTTL", "REPLACE"))
+		}
+		if err != nil {
+			return p.fail(args, err)
+		}
+		delete(p.unknown, t.to)
+	}
+	if t.move {
+		p.forget(t.from)
+	}
+	return nil
+}
+
+func (p *replay) forget(at place) {
+	delete(p.unknown, at)
+	p.in(at.db).Store.Delete([]byte(at.key))
+}
+
+// change executes a command on keys of the selected database.
+func (p *replay) change(args [][]byte) error {
+	var refusal command.Reply
+	spec := catalog.Commands.Resolve(args, &refusal)
+	if spec == nil {
+		return p.changeUnknown(args, replyError(&refusal))
+	}
+	var written []place
+	var cause *unknownValue
+	for _, k := range spec.KeyArgs(args) {
+		at := place{p.db, string(args[k.Index])}
+		if k.Flags&command.KeyRO == 0 {
+			written = append(written, at)
+		}
+		if value, isUnknown := p.unknown[at]; isUnknown && !overwrites(spec, args, k) {
+			cause = &value
+		}
+	}
+	if cause != nil {
+		p.inherit(spec, args, written, *cause)
+		return nil
+	}
+	for _, at := range written {
+		if _, isUnknown := p.unknown[at]; isUnknown {
+			p.forget(at)
+		}
+	}
+	_, err := p.execute(p.db, args)
+	switch {
+	case err == nil:
+		return nil
+	case len(written) == 0 || spec.Group == "scripting":
+		return p.fail(args, err)
+	}
+	failure := describeFailure(args, err)
+	for _, at := range written {
+		p.unknown[at] = unknownValue{failure: failure}
+	}
+	return errors.New(failure)
+}
+
+// overwrites reports whether a command's result is independent of what a key held.
+func overwrites(spec *command.Spec, args [][]byte, k command.KeyArg) bool {
+	switch spec.Name {
+	case "set":
+		return !hasWord(args[3:], "NX", "XX", "GET", "KEEPTTL", "IFEQ", "IFNE", "IFDEQ", "IFDNE")
+	case "setnx", "msetnx", "msetex", "renamenx":
+		return false
+	}
+	return k.Flags&(command.KeyOW|command.KeyRM) != 0 && k.Flags&command.KeyAccess == 0
+}
+
+// inherit marks the keys written by a command that depends on an unknown value.
+func (p *replay) inherit(spec *command.Spec, args [][]byte, written []place, cause unknownValue) {
+	if cause.foreign != "" && spec.Group != "generic" { // only these keep a key's type
+		cause = unknownValue{failure: describeFailure(args, fmt.Errorf("it uses a key of type %s", cause.foreign))}
+	}
+	for _, at := range written {
+		p.unknown[at] = cause
+	}
+	if spec.Name == "rename" && written[0] != written[1] {
+		p.forget(written[0])
+	}
+}
+
+// changeUnknown handles a command that ringkv does not have.
+func (p *replay) changeUnknown(args [][]byte, err error) error {
+	name := commandName(args)
+	kind := foreignType(name)
+	if len(args) < 2 || kind == "" && !singleKeyCommands[name] {
+		return p.fail(args, err)
+	}
+	at := place{p.db, string(args[1])}
+	_, isUnknown := p.unknown[at]
+	if _, isNative := p.in(p.db).Store.Get(args[1]); kind != "" && (isUnknown || !isNative) {
+		if !isUnknown {
+			p.unknown[at] = unknownValue{foreign: kind}
+		}
+		return nil
+	}
+	p.unknown[at] = unknownValue{failure: describeFailure(args, err)}
+	return errors.New(p.unknown[at].failure)
+}
+
+// misfits names the data that failed commands affect, unless the rules leave it out.
+func (p *replay) misfits(r *Rules) []string {
+	const advice = "Import a snapshot instead: the dump.rdb that SAVE writes, or the running server"
+	keys := map[string]*Sample{}
+	for _, at := range slices.SortedFunc(maps.Keys(p.unknown), comparePlaces) {
+		failure := p.unknown[at].failure
+		item, exists := p.in(at.db).Store.Get([]byte(at.key))
+		if failure == "" || r.SkipDatabases[at.db] || exists && r.SkipTypes[kindNames[item.Kind]] {
+			continue
+		}
+		sampleIn(keys, failure).add(func() string { return describe(at.db, []byte(at.key)) })
+	}
+	var all []string
+	for _, failure := range slices.Sorted(maps.Keys(keys)) {
+		all = append(all, fmt.Sprintf("%s cannot be replayed, and affects %s. %s", failure, keys[failure], advice))
+	}
+	for _, failure := range slices.Sorted(maps.Keys(p.failed)) {
+		all = append(all, fmt.Sprintf("%s cannot be replayed, and may affect any key. %s", failure, advice))
+	}
+	if !r.SkipTypes[rdb.Function] {
+		for _, failure := range slices.Sorted(maps.Keys(p.failedFunctions)) {
+			all = append(all, failure+" cannot be replayed. Leave out with --skip-types function")
+		}
+	}
+	return all
+}
+
+func comparePlaces(a, b place) int {
+	if a.db != b.db {
+		return a.db - b.db
+	}
+	return strings.Compare(a.key, b.key)
+}
+
+// each calls f for the resulting libraries and keys.
+func (p *replay) each(f func(*rdb.Entry) error) error {
+	all, err := p.functions.libraries()
+	if err == nil {
+		err = all.each(f)
+	}
+	if err != nil {
+		return err
+	}
+	for _, db := range slices.Sorted(maps.Keys(p.stores)) {
+		err := eachOf(p.stores[db].Store, func(e *rdb.Entry) error {
+			e.DB = db
+			if _, isUnknown := p.unknown[place{db, string(e.Key)}]; isUnknown {
+				return nil
+			}
+			return f(e)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	for _, at := range slices.SortedFunc(maps.Keys(p.unknown), comparePlaces) {
+		if kind := p.unknown[at].foreign; kind != "" {
+			if err := f(&rdb.Entry{DB: at.db, Key: []byte(at.key), Foreign: kind}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func cloned(args [][]byte) [][]byte {
+	out := make([][]byte, len(args))
+	for i, a := range args {
+		out[i] = bytes.Clone(a)
+	}
+	return out
+}

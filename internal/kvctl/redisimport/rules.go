@@ -1,0 +1,126 @@
+package redisimport
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/units"
+)
+
+// Rules say what is taken over, and how it is called then.
+type Rules struct {
+	// Prefixes are put before the keys of databases, which come into database 0 then. The others keep
+	// their numbers, as far as a cluster has them.
+	Prefixes map[int]string `json:"prefixes,omitempty"`
+	// SkipDatabases and SkipTypes leave out what is in them: 1, or "stream".
+	SkipDatabases map[int]bool    `json:"skipDatabases,omitempty"`
+	SkipTypes     map[string]bool `json:"skipTypes,omitempty"`
+	// SkipLong leaves out what has strings that are longer than MaxBytes.
+	SkipLong bool `json:"skipLong,omitempty"`
+}
+
+// MaxBytes is the longest string that a cluster takes.
+const MaxBytes = command.MaxValueBytes
+
+// kindNames are what TYPE answers.
+var kindNames = [...]string{store.String: "string", store.Hash: "hash", store.List: "list", store.Set: "set", store.SortedSet: "zset", store.Stream: "stream"}
+
+// TypeOf returns the name of what a key holds, as SkipTypes has it.
+func TypeOf(e *rdb.Entry) string {
+	if e.Foreign != "" {
+		return e.Foreign
+	}
+	return kindNames[e.Kind]
+}
+
+// verdict is what becomes of a key.
+type verdict int
+
+const (
+	taken verdict = iota
+	skipped
+	expired
+	empty
+	foreign  // no cluster has that type
+	homeless // its database has no prefix
+	tooLong
+)
+
+func (r *Rules) judge(e *rdb.Entry, now time.Time) verdict {
+	_, known := r.Prefixes[e.DB]
+	long := e.Longest > MaxBytes || len(e.Key) > MaxBytes
+	switch {
+	case r.SkipTypes[TypeOf(e)], r.SkipDatabases[e.DB] && e.Foreign != rdb.Function, long && r.SkipLong:
+		return skipped
+	case e.Foreign == rdb.Function:
+		return taken
+	case e.Foreign != "":
+		return foreign
+	case e.ExpireAt != 0 && e.ExpireAt <= now.UnixMilli():
+		return expired
+	case e.DB >= ring.Databases && !known:
+		return homeless
+	case long:
+		return tooLong
+	case e.IsEmpty():
+		return empty
+	}
+	return taken
+}
+
+// isMisfit reports whether a key can be neither imported nor left out.
+func (v verdict) isMisfit() bool { return v == foreign || v == homeless || v == tooLong }
+
+// advice says why an entry is a misfit, and which flag handles it.
+func (v verdict) advice(e *rdb.Entry) string {
+	switch v {
+	case foreign:
+		return fmt.Sprintf("a cluster has no type %[1]s; leave it out with --skip-types %[1]s", e.Foreign)
+	case homeless:
+		return fmt.Sprintf("a cluster has databases 0 to %d; use --db %[2]d=PREFIX or --skip-db %[2]d", ring.Databases-1, e.DB)
+	}
+	return fmt.Sprintf("it has a string of more than %s; leave it out with --skip-long", units.Bytes(MaxBytes))
+}
+
+// hasDatabase reports whether keys of a database are imported.
+func (r *Rules) hasDatabase(db int) bool {
+	_, prefixed := r.Prefixes[db]
+	return !r.SkipDatabases[db] && (prefixed || db < ring.Databases)
+}
+
+// isInFirst tells whether the keys of a database come into number 0.
+func (r *Rules) isInFirst(db int) bool {
+	_, known := r.Prefixes[db]
+	return db == 0 || known
+}
+
+// appendName adds the name under which the cluster stores a key. Its port for cluster clients takes such
+// names, too.
+func (r *Rules) appendName(dst []byte, e *rdb.Entry) []byte {
+	if prefix, known := r.Prefixes[e.DB]; known {
+		return append(append(dst, prefix...), e.Key...)
+	}
+	return ring.Spread.Stored(dst, e.DB, e.Key)
+}
+
+// Describe is a key for people.
+func Describe(e *rdb.Entry) string {
+	if e.Foreign == rdb.Function {
+		return fmt.Sprintf("function library %.100q", e.Key)
+	}
+	return describe(e.DB, e.Key)
+}
+
+// described is a key of the cluster for people.
+func described(stored []byte) string { return describe(ring.Named(stored)) }
+
+func describe(db int, key []byte) string {
+	if db == 0 {
+		return fmt.Sprintf("%.100q", key)
+	}
+	return fmt.Sprintf("%.100q of database %d", key, db)
+}

@@ -1,0 +1,104 @@
+package redisimport
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/rdb"
+)
+
+// scanned is the keys of a server that runs, read one after the other. Those that change meanwhile are
+// from different moments.
+type scanned struct {
+	progress
+	ctx    context.Context //nolint:containedctx // a source is used within one command
+	origin *Origin
+	// unread is why the function libraries could not be read, if so.
+	unread error
+}
+
+// Scan returns the keys of a server as a source: for servers that let nobody follow them.
+func Scan(ctx context.Context, o *Origin) Source { return &scanned{ctx: ctx, origin: o} }
+
+// Writer implements Source.
+func (s *scanned) Writer() string { return s.origin.String() }
+
+// Remarks implements Source.
+func (s *scanned) Remarks() []string {
+	return []string{"Keys are read one after the other: what changes meanwhile may be missing. Stop the writes for an exact copy."}
+}
+
+// Close implements Source.
+func (s *scanned) Close() error { return nil }
+
+func (s *scanned) misfits(r *Rules) []string {
+	if s.unread == nil || r.SkipTypes[rdb.Function] {
+		return nil
+	}
+	const advice = "Allow FUNCTION DUMP, or leave out with --skip-types function"
+	return []string{fmt.Sprintf("function libraries cannot be read (%v). %s", s.unread, advice)}
+}
+
+// Each implements Source.
+func (s *scanned) Each(f func(*rdb.Entry) error) error {
+	before, err := s.origin.stableTopology(s.ctx)
+	if err != nil {
+		return err
+	}
+	s.done.Store(0)
+	s.total.Store(0)
+	s.unread = nil
+	f = withoutRepeatedLibraries(f)
+	for _, server := range before.servers {
+		if err := s.eachOf(server, f); err != nil {
+			return fmt.Errorf("%s: %w", server, err)
+		}
+	}
+	return s.origin.checkUnchanged(s.ctx, before)
+}
+
+func (s *scanned) eachOf(server *Origin, f func(*rdb.Entry) error) error {
+	r, err := server.reader(s.ctx)
+	if err != nil {
+		return err
+	}
+	defer r.conn.Close()
+	all, err := r.libraries(s.ctx)
+	if isRefusal(err) {
+		s.unread = err
+	} else if err != nil {
+		return err
+	}
+	if err := all.each(f); err != nil {
+		return err
+	}
+	return r.each(s.ctx, &s.progress, f)
+}
+
+// each calls f for all keys of the server.
+func (r *reader) each(ctx context.Context, p *progress, f func(*rdb.Entry) error) error {
+	databases, err := r.databases(ctx)
+	if err != nil {
+		return err
+	}
+	for _, keys := range databases {
+		p.total.Add(keys)
+	}
+	for _, db := range slices.Sorted(maps.Keys(databases)) {
+		err := r.scan(ctx, db, func(keys [][]byte) error {
+			p.done.Add(int64(len(keys)))
+			return r.fetch(ctx, db, keys, func(e *rdb.Entry) error {
+				if !e.Exists() {
+					return nil
+				}
+				return f(e)
+			})
+		})
+		if err != nil {
+			return fmt.Errorf("database %d: %w", db, err)
+		}
+	}
+	return nil
+}

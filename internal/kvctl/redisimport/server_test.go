@@ -1,0 +1,193 @@
+package redisimport
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
+	"github.com/ringkv/ringkv/internal/respclient"
+)
+
+// server is a cluster of one node, with one store. fail, if set, is asked before each command whether
+// there is trouble.
+type server struct {
+	listener net.Listener
+	mu       sync.Mutex
+	c        *command.Context
+	fail     func() trouble
+}
+
+type trouble int
+
+const (
+	none   trouble = iota
+	down           // an election: it is not executed
+	unsure         // it is executed, and nobody knows
+	hangUp         // it is executed, and the connection ends
+)
+
+func newContext() *command.Context {
+	return &command.Context{Store: store.New(1), Now: time.Now().UnixMilli(), Partitions: 1}
+}
+
+func serve(t *testing.T, fail func() trouble) *server {
+	t.Helper()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	s := &server{listener: listener, c: newContext(), fail: fail}
+	var running sync.WaitGroup
+	running.Go(func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			running.Go(func() { s.talk(conn) })
+		}
+	})
+	t.Cleanup(func() {
+		listener.Close()
+		running.Wait()
+	})
+	return s
+}
+
+func (s *server) options() respcluster.Options {
+	return respcluster.Options{Addresses: []string{s.listener.Addr().String()}, Timeout: 10 * time.Second}
+}
+
+func (s *server) talk(conn net.Conn) {
+	defer conn.Close()
+	in := bufio.NewReader(conn)
+	var words respclient.Reply
+	var transaction [][][]byte // since MULTI
+	for words.Read(in) == nil {
+		args := make([][]byte, len(words.Elements))
+		for i := range args {
+			args[i] = words.Elements[i].Text
+		}
+		reply, goesOn := []byte("+OK\r\n"), true
+		switch name := commandName(args); {
+		case name == "EXEC":
+			reply, goesOn = s.answer(args, transaction[1:])
+			transaction = nil
+		case name == "MULTI" || transaction != nil:
+			transaction = append(transaction, cloned(args))
+		default:
+			reply, goesOn = s.answer(args, nil)
+		}
+		if _, err := conn.Write(reply); err != nil || !goesOn {
+			return
+		}
+	}
+}
+
+func (s *server) answer(args [][]byte, transaction [][][]byte) (reply []byte, goesOn bool) {
+	if string(args[0]) == "CLUSTER" {
+		host, port, _ := net.SplitHostPort(s.listener.Addr().String())
+		return fmt.Appendf(nil, "*1\r\n*3\r\n:0\r\n:16383\r\n*2\r\n$%d\r\n%s\r\n:%s\r\n", len(host), host, port), true
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	what := none
+	if s.fail != nil {
+		what = s.fail()
+	}
+	if what == down {
+		return []byte("-CLUSTERDOWN no leader\r\n"), true
+	}
+	out := fmt.Appendf(nil, "*%d\r\n", len(transaction))
+	for _, queued := range transaction {
+		out = append(out, execute(s.c, queued)...)
+	}
+	if transaction == nil {
+		out = execute(s.c, args)
+	}
+	switch what {
+	case unsure:
+		return []byte("-UNKNOWNRESULT perhaps\r\n"), true
+	case hangUp:
+		return nil, false
+	}
+	return out, true
+}
+
+func execute(c *command.Context, args [][]byte) []byte {
+	if commandName(args) == "FUNCTION" {
+		reply, _ := (&scratch{command.Context{Store: c.Store}}).function(args)
+		return reply
+	}
+	call := command.NewCall(nil, args, 2)
+	if call.Spec = catalog.Commands.Resolve(args, &call.Out); call.Spec != nil {
+		call.Run(c)
+	}
+	return bytes.Clone(call.Out.Buf)
+}
+
+// do executes a line of words.
+func do(c *command.Context, line string) string {
+	return strings.TrimRight(strings.ReplaceAll(string(execute(c, words(toAny(strings.Fields(line))...))), "\r\n", " "), " ")
+}
+
+func toAny(all []string) (out []any) {
+	for _, s := range all {
+		out = append(out, s)
+	}
+	return out
+}
+
+// content returns what a store has, as a value for each key. Sets and hashes are put into an order.
+func content(t *testing.T, c *command.Context) map[string]string {
+	t.Helper()
+	var state, file bytes.Buffer
+	snapshot := c.Store.Snapshot()
+	defer snapshot.Release()
+	_, err := snapshot.WriteTo(&state)
+	require.NoError(t, err)
+	w := rdb.NewWriter(&file)
+	require.NoError(t, store.EachRecord(&state, w.Add))
+	require.NoError(t, w.Close())
+	f, err := rdb.NewFile(&file)
+	require.NoError(t, err)
+	all, now := map[string]string{}, time.Now().UnixMilli()
+	require.NoError(t, eachEntry(f, func(e *rdb.Entry) error {
+		if e.ExpireAt != 0 && e.ExpireAt <= now {
+			return nil // nobody sees it any more
+		}
+		elements := map[string]int{}
+		require.True(t, rdb.ReadValue(e.Type, e.Value, func(x rdb.Element) {
+			place := 0
+			if e.Kind == store.List {
+				place = len(elements)
+			}
+			elements[fmt.Sprintf("%s=%s %g @%d #%d", x.Name, x.Value, x.Score, x.ExpireAt, place)]++
+		}))
+		all[Describe(e)] += fmt.Sprint(e.Kind, e.ExpireAt, elements)
+		return nil
+	}))
+	return all
+}
+
+// sometimes returns trouble of all kinds, every now and then.
+func sometimes(seed uint64) func() trouble {
+	random := rand.New(rand.NewPCG(seed, 0))
+	return func() trouble {
+		if random.IntN(100) > 0 {
+			return none
+		}
+		return trouble(1 + random.IntN(3))
+	}
+}

@@ -1,0 +1,78 @@
+package redisimport
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+
+	"github.com/ringkv/ringkv/internal/kv/rdb"
+)
+
+// snapshot is a file that SAVE, BGSAVE or redis-cli --rdb wrote.
+type snapshot struct {
+	progress
+	path   string
+	writer string
+}
+
+// Writer implements Source.
+func (s *snapshot) Writer() string { return s.writer }
+
+// Remarks implements Source.
+func (s *snapshot) Remarks() []string { return nil }
+
+// Close implements Source.
+func (s *snapshot) Close() error { return nil }
+
+// Each implements Source.
+func (s *snapshot) Each(f func(*rdb.Entry) error) error {
+	in, err := openCounted(s.path, &s.progress)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	unpacked, err := unpack(in)
+	if err != nil {
+		return fmt.Errorf("%s: %w", s.path, err)
+	}
+	file, err := rdb.NewFile(unpacked)
+	if err == nil {
+		err = eachEntry(file, f)
+		s.writer = writerOf(file)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", s.path, err)
+	}
+	return nil
+}
+
+// writerOf says who wrote a file, as far as it was read.
+func writerOf(f *rdb.File) string {
+	notes := f.Notes()
+	who := "Redis " + cmp.Or(notes["redis-ver"], "of unknown version")
+	if version := notes["valkey-ver"]; version != "" {
+		who = "Valkey " + version
+	}
+	return who + ", format " + f.Version()
+}
+
+// countedFile is an open file whose progress is counted.
+type countedFile struct {
+	counted
+	*os.File
+}
+
+// Read implements io.Reader.
+func (c countedFile) Read(b []byte) (int, error) { return c.counted.Read(b) }
+
+func openCounted(path string, p *progress) (countedFile, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return countedFile{}, err
+	}
+	if info, err := file.Stat(); err == nil {
+		p.total.Store(info.Size())
+	}
+	p.done.Store(0)
+	return countedFile{counted{file, &p.done}, file}, nil
+}

@@ -1,0 +1,275 @@
+package redisimport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/respclient"
+)
+
+// Position is a place in what a server tells its replicas.
+type Position struct {
+	ID     string // of the history that the offset is in
+	Offset int64
+	DB     int // that is selected there
+}
+
+// String is what ParsePosition reads.
+func (p Position) String() string { return fmt.Sprintf("%s %d %d", p.ID, p.Offset, p.DB) }
+
+// ParsePosition returns the zero Position for what is none.
+func ParsePosition(text string) (p Position) {
+	if _, err := fmt.Sscanf(text, "%s %d %d", &p.ID, &p.Offset, &p.DB); err != nil {
+		return Position{}
+	}
+	return p
+}
+
+// ErrForgotten means that a server does not know any more what it said after a position.
+var ErrForgotten = errors.New("the server does not know any more what has changed since")
+
+// errFlushed is the command that has changed everything at a server.
+type errFlushed string
+
+// Error implements error.
+func (e errFlushed) Error() string {
+	return string(e) + " was executed there, and which keys of the cluster that concerns is not known: delete them, and begin anew"
+}
+
+// errKeyless is a command that ringkv does not have and that names no keys, so that its effect cannot be copied.
+type errKeyless string
+
+// Error implements error.
+func (e errKeyless) Error() string {
+	if foreignType(string(e)) != "" {
+		return fmt.Sprintf("%q was executed there, and a cluster has no modules: leave their data out with --skip-types module", string(e))
+	}
+	return fmt.Sprintf("%q was executed there, and what it changed is not known: begin a new copy", string(e))
+}
+
+// ackEvery is how often a server hears how far its replica is; after a minute without it gives up.
+const ackEvery = time.Second
+
+// stream follows a server as a replica does, and notes which keys change. What they are then is read from
+// the server when their turn comes: so nothing is done twice or half, whatever the command was.
+type stream struct {
+	origin *Origin
+	rules  *Rules
+
+	mu      sync.Mutex
+	at      Position  // all before it was noted
+	changes changes   // since take
+	lost    time.Time // when the connection broke; zero while there is one
+	err     error     // why it has ended
+}
+
+// changes are what a server has changed in some period.
+type changes struct {
+	keys      map[place]struct{}
+	libraries bool
+	since     time.Time // of the first change, or zero
+}
+
+// begin connects as a replica, from a position on, or from now on if that is zero: then the server is
+// about to send a file, which the caller receives before it calls follow.
+func (s *stream) begin(ctx context.Context) (*respclient.Conn, *countedConn, error) {
+	conn, counted, err := s.origin.connect(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	err = s.handshake(ctx, conn)
+	if err != nil {
+		_ = conn.Close() // of no more use
+		if _, refused := errors.AsType[respclient.ServerError](err); refused {
+			err = fmt.Errorf("%w. %s", err, scanAdvice)
+		}
+		return nil, nil, fmt.Errorf("follow %s: %w", s.origin, err)
+	}
+	return conn, counted, nil
+}
+
+const scanAdvice = "If the server cannot have a replica, stop its writes and use --scan"
+
+func (s *stream) handshake(ctx context.Context, conn *respclient.Conn) error {
+	// Valkey sends a replica of unknown version an old format, which cannot hold expiring fields. Redis refuses the option.
+	if _, err := conn.Do(ctx, "REPLCONF", "version", "9.0.0"); err != nil && !isRefusal(err) {
+		return err
+	}
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	if _, err := conn.Do(ctx, "REPLCONF", "capa", "eof", "capa", "psync2"); err != nil {
+		return err
+	}
+	id, offset := "?", int64(-1)
+	if s.at.ID != "" {
+		id, offset = s.at.ID, s.at.Offset+1
+	}
+	if err := conn.Write(respclient.AppendCommand(nil, "PSYNC", id, strconv.FormatInt(offset, 10))); err != nil {
+		return err
+	}
+	answer := ""
+	for answer == "" { // empty lines mean: wait
+		line, err := conn.Stream().ReadString('\n')
+		if err != nil {
+			return err
+		}
+		answer = strings.TrimSpace(line)
+	}
+	fields := strings.Fields(answer)
+	switch {
+	case fields[0] == "+CONTINUE" && s.at.ID != "":
+		if len(fields) > 1 {
+			s.mu.Lock()
+			s.at.ID = fields[1]
+			s.mu.Unlock()
+		}
+		return nil
+	case fields[0] == "+FULLRESYNC" && s.at.ID != "":
+		return ErrForgotten
+	case fields[0] == "+FULLRESYNC" && len(fields) == 3:
+		offset, err := strconv.ParseInt(fields[2], 10, 64)
+		s.at = Position{ID: fields[1], Offset: offset}
+		return err
+	case answer[0] == respclient.Failure:
+		return respclient.ServerError(answer[1:])
+	}
+	return fmt.Errorf("%w: %.100q", respclient.ErrProtocol, answer)
+}
+
+// follow notes what changes until the connection or the context ends, and closes the connection.
+func (s *stream) follow(ctx context.Context, conn *respclient.Conn, counted *countedConn) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go acknowledge(ctx, conn)
+	finder := &keyFinder{origin: s.origin}
+	defer finder.close()
+	in := conn.Stream()
+	before := s.at.Offset - (counted.read.Load() - int64(in.Buffered()))
+	commands := &commandReader{in: in}
+	db := s.at.DB
+	for {
+		args, err := commands.next()
+		if err != nil {
+			return err
+		}
+		e := effectOf(args, &db)
+		if e.allDatabases || slices.ContainsFunc(e.databases, func(db int) bool { return !s.rules.SkipDatabases[db] }) {
+			return errFlushed(commandName(args))
+		}
+		if e.unknown {
+			if e.written, err = finder.keys(ctx, args, db); err != nil {
+				return err
+			}
+			if name := commandName(args); len(e.written) == 0 && !s.rules.SkipTypes[foreignType(name)] {
+				return errKeyless(name)
+			}
+		}
+		s.note(&e, Position{s.at.ID, before + counted.read.Load() - int64(in.Buffered()), db})
+	}
+}
+
+// acknowledge keeps the connection alive. It always reports offset 0, so that WAIT does not count kvctl as a replica that could
+// take over with a write.
+func acknowledge(ctx context.Context, conn *respclient.Conn) {
+	defer conn.Close()
+	ticker := time.NewTicker(ackEvery)
+	defer ticker.Stop()
+	for conn.Write(respclient.AppendCommand(nil, "REPLCONF", "ACK", "0")) == nil {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+	}
+}
+
+// listen follows the server, and reconnects after a network failure, until the context ends or it cannot continue.
+func (s *stream) listen(ctx context.Context, conn *respclient.Conn, counted *countedConn) {
+	err := s.follow(ctx, conn, counted)
+	for lost := time.Now(); isBreak(err) && time.Since(lost) < reconnectFor; {
+		s.setLost(lost)
+		if !sleep(ctx, time.Second) {
+			break
+		}
+		if conn, counted, err = s.begin(ctx); err == nil {
+			s.setLost(time.Time{})
+			err = s.follow(ctx, conn, counted)
+			lost = time.Now()
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.err = fmt.Errorf("follow %s: %w", s.origin, err)
+}
+
+func (s *stream) setLost(since time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lost = since
+}
+
+// isBreak reports whether reconnecting can help.
+func isBreak(err error) bool {
+	_, flushed := errors.AsType[errFlushed](err)
+	_, keyless := errors.AsType[errKeyless](err)
+	if refusal, ok := errors.AsType[respclient.ServerError](err); ok {
+		return slices.Contains([]string{"LOADING", "BUSY", "TRYAGAIN", "CLUSTERDOWN", "MASTERDOWN", "NOMASTERLINK"}, refusal.Prefix())
+	}
+	return !flushed && !keyless && !errors.Is(err, ErrForgotten) && !errors.Is(err, respclient.ErrProtocol)
+}
+
+// isRefusal reports whether an error is a server's reply.
+func isRefusal(err error) bool {
+	_, ok := errors.AsType[respclient.ServerError](err)
+	return ok
+}
+
+// sleep returns false if the context ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}
+
+func (s *stream) note(e *effect, at Position) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.at = at
+	c := &s.changes
+	if c.keys == nil {
+		c.keys = map[place]struct{}{}
+	}
+	for _, k := range e.written {
+		c.keys[k] = struct{}{}
+	}
+	c.libraries = c.libraries || e.libraries
+	if c.since.IsZero() && (c.libraries || len(c.keys) > 0) {
+		c.since = time.Now()
+	}
+}
+
+// position returns how far the stream has been read, and why it has ended if it has.
+func (s *stream) position() (Position, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.at, s.err
+}
+
+// take returns the changes since the last call, and the position that all of them are before.
+func (s *stream) take() (c changes, at Position, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c, s.changes = s.changes, changes{}
+	if c.since.IsZero() {
+		c.since = s.lost // changes may be waiting at the server
+	}
+	return c, s.at, s.err
+}

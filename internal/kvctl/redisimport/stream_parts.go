@@ -1,0 +1,146 @@
+package redisimport
+
+import (
+	"iter"
+	"slices"
+	"strconv"
+
+	"github.com/ringkv/ringkv/internal/kv/keyspace"
+	"github.com/ringkv/ringkv/internal/kv/rdb"
+)
+
+const (
+	// mostPendingRestored is how many pending entries one RESTORE may have. They take far longer to restore than their size suggests.
+	mostPendingRestored = 10_000
+	// partWords and partBytes are the size at which a part of a stream is sent.
+	partWords = 10_000
+	partBytes = 1 << 20
+	// mostIDs is how many IDs one command names.
+	mostIDs = 1000
+)
+
+// fitsRestore reports whether a stream can be written with one short RESTORE.
+func fitsRestore(e *rdb.Entry, s *rdb.Stream) bool {
+	pending := 0
+	for _, g := range s.Groups {
+		if slices.ContainsFunc(g.Pending, func(p rdb.StreamPending) bool { return p.Consumer < 0 }) {
+			return false
+		}
+		pending += len(g.Pending) + len(g.Consumers)
+	}
+	return pending <= mostPendingRestored && max(s.Bytes, uint64(len(e.Value))) <= longestRestore
+}
+
+// streamParts returns the commands that build a stream under a key that does not exist. Executing a part twice in a row changes
+// nothing. A pending entry without a consumer is given to the consumer with the empty name.
+//
+// XCLAIM makes only existing entries pending, so a placeholder stands in for each pending entry that has been deleted or trimmed.
+func streamParts(key []byte, s *rdb.Stream) iter.Seq[[][][]byte] {
+	return func(yield func([][][]byte) bool) {
+		b := &streamBuilder{key: key, stream: s, yield: yield}
+		b.addGroups()
+		trimmed, deleted := b.addEntries()
+		for i := range s.Groups {
+			b.addPending(&s.Groups[i])
+		}
+		if trimmed > 0 { // XDEL would raise the stream's highest deleted ID
+			b.add(words("XTRIM", key, "MAXLEN", number(int64(s.Length)+int64(len(deleted)))))
+		}
+		for ids := range slices.Chunk(deleted, mostIDs) {
+			b.add(append(words("XDEL", key), ids...))
+		}
+		b.add(words("XSETID", key, s.State.Last.Append(nil), "ENTRIESADDED", strconv.FormatUint(max(s.State.Added, s.Length), 10)))
+		if s.State.Deleted != (keyspace.ID{}) {
+			b.add(words("XSETID", key, s.State.Last.Append(nil), "MAXDELETEDID", s.State.Deleted.Append(nil)))
+		}
+		b.flush()
+	}
+}
+
+// streamBuilder collects commands into parts.
+type streamBuilder struct {
+	key     []byte
+	stream  *rdb.Stream
+	yield   func([][][]byte) bool
+	stopped bool
+
+	part         [][][]byte
+	words, bytes int
+}
+
+func (b *streamBuilder) add(args [][]byte) {
+	b.part, b.words = append(b.part, args), b.words+len(args)
+	for _, arg := range args {
+		b.bytes += len(arg)
+	}
+	if b.words >= partWords || b.bytes >= partBytes {
+		b.flush()
+	}
+}
+
+func (b *streamBuilder) flush() {
+	if len(b.part) > 0 && !b.stopped {
+		b.stopped = !b.yield(append(b.part, words("PEXPIRE", b.key, number(asideFor.Milliseconds()))))
+	}
+	b.part, b.words, b.bytes = nil, 0, 0
+}
+
+func (b *streamBuilder) addGroups() {
+	for _, g := range b.stream.Groups {
+		b.add(words("XGROUP", "CREATE", b.key, g.Name, g.Last.Append(nil), "MKSTREAM", "ENTRIESREAD", number(g.Read)))
+		for _, consumer := range g.Consumers {
+			b.add(words("XGROUP", "CREATECONSUMER", b.key, g.Name, consumer))
+		}
+	}
+}
+
+// addEntries returns the number of placeholders before the first entry, and the IDs of the others.
+func (b *streamBuilder) addEntries() (trimmed int, deleted [][]byte) {
+	var pending []keyspace.ID
+	for _, g := range b.stream.Groups {
+		for _, p := range g.Pending {
+			pending = append(pending, p.ID)
+		}
+	}
+	slices.SortFunc(pending, keyspace.ID.Compare)
+	pending = slices.Compact(pending)
+	started := false
+	placeholder := func(id keyspace.ID) {
+		if b.add(words("XADD", b.key, id.Append(nil), "", "")); started {
+			deleted = append(deleted, id.Append(nil))
+		} else {
+			trimmed++
+		}
+	}
+	b.stream.Each(func(id keyspace.ID, fields [][]byte) bool {
+		for ; len(pending) > 0 && pending[0].Compare(id) <= 0; pending = pending[1:] {
+			if pending[0] != id {
+				placeholder(pending[0])
+			}
+		}
+		b.add(append(words("XADD", b.key, id.Append(nil)), cloned(fields)...))
+		started = true
+		return !b.stopped
+	})
+	for _, id := range pending {
+		placeholder(id)
+	}
+	b.flush()
+	return trimmed, deleted
+}
+
+// addPending claims neighbouring entries with the same delivery in one command.
+func (b *streamBuilder) addPending(g *rdb.StreamGroup) {
+	for rest := g.Pending; len(rest) > 0 && !b.stopped; {
+		first := rest[0]
+		args := words("XCLAIM", b.key, g.Name, g.Owner(&first), "0")
+		for n := 0; n < mostIDs && len(rest) > 0; n, rest = n+1, rest[1:] {
+			if p := rest[0]; p.Consumer != first.Consumer || p.Delivered != first.Delivered || p.Count != first.Count {
+				break
+			}
+			args = append(args, rest[0].ID.Append(nil))
+		}
+		b.add(append(args, words("TIME", number(first.Delivered), "RETRYCOUNT", number(int64(first.Count)), "FORCE", "JUSTID")...))
+	}
+	b.flush() // repeating an XCLAIM after its placeholder is gone would acknowledge the entry
+}

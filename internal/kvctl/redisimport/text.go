@@ -1,0 +1,165 @@
+package redisimport
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
+	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/rdb"
+)
+
+// textFile is a file with one command per line, in one of two formats:
+//
+//	SET greeting "hello world"    Redis commands, quoted as for redis-cli
+//	PUT greeting hello world      a data.log: PUT and DEL only, no quoting, the value is the rest of the line
+//
+// The commands run on empty databases, and the result is imported. Any failure is an error that names the line.
+type textFile struct {
+	progress
+	path    string
+	dataLog bool
+	done    *replay
+}
+
+// Writer implements Source.
+func (t *textFile) Writer() string {
+	if t.dataLog {
+		return "a program, as a log of PUT and DEL"
+	}
+	return "hand or by a script, as lines of commands"
+}
+
+// Remarks implements Source.
+func (t *textFile) Remarks() []string { return nil }
+
+// Close implements Source.
+func (t *textFile) Close() error { return nil }
+
+// Each implements Source.
+func (t *textFile) Each(f func(*rdb.Entry) error) error {
+	if t.done == nil {
+		if err := t.replay(); err != nil {
+			return fmt.Errorf("%s: %w; nothing was written", t.path, err)
+		}
+	}
+	return t.done.each(f)
+}
+
+func (t *textFile) replay() error {
+	err := t.eachLine(func(line []byte) error {
+		name, _ := cutWord(line)
+		if t.dataLog = command.Is(name, "PUT"); t.dataLog || !command.Is(name, "DEL") { // DEL is in both formats
+			return errDone
+		}
+		return nil
+	})
+	if err != nil && !errors.Is(err, errDone) {
+		return err
+	}
+	p := newReplay(true)
+	err = t.eachLine(func(line []byte) error {
+		args, err := t.parse(line)
+		if err != nil {
+			return err
+		}
+		return p.run(args)
+	})
+	if err == nil && p.multi {
+		err = errors.New("a MULTI has no EXEC")
+	}
+	if err == nil {
+		t.done = p
+	}
+	return err
+}
+
+func (t *textFile) eachLine(f func(line []byte) error) error {
+	file, err := openCounted(t.path, &t.progress)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	in, err := unpack(file)
+	if err != nil {
+		return err
+	}
+	return eachLine(in, f)
+}
+
+func (t *textFile) parse(line []byte) ([][]byte, error) {
+	if !t.dataLog {
+		args, ok := command.SplitWords(nil, line)
+		if !ok || bytes.IndexByte(line, 0) >= 0 {
+			return nil, errors.New(`unbalanced quotes or a zero byte: write "it's" for a word with a quote, and "\x00" for the byte`)
+		}
+		return args, nil
+	}
+	name, rest := cutWord(line)
+	key, value := cutWord(rest)
+	switch {
+	case command.Is(name, "PUT") && len(value) > 0:
+		return words("SET", key, value[1:]), nil
+	case command.Is(name, "DEL") && len(key) > 0 && len(bytes.TrimSpace(value)) == 0:
+		return words("DEL", key), nil
+	}
+	return nil, fmt.Errorf("want PUT KEY VALUE or DEL KEY, not %.60q", line)
+}
+
+// cutWord returns the first word, and the rest from the blank after it.
+func cutWord(line []byte) (word, rest []byte) {
+	line = bytes.TrimLeft(line, " \t")
+	if end := bytes.IndexAny(line, " \t"); end >= 0 {
+		return line[:end], line[end:]
+	}
+	return line, nil
+}
+
+// eachLine calls f for the lines that are neither blank nor comments. It accepts a byte order mark, also of UTF-16, and any
+// kind of line ending. Errors name the line.
+func eachLine(raw io.Reader, f func(line []byte) error) error {
+	in := bufio.NewReaderSize(transform.NewReader(raw, unicode.BOMOverride(encoding.Nop.NewDecoder())), 64<<10)
+	end := byte('\n')
+	if head, _ := in.Peek(in.Size()); bytes.IndexByte(head, '\n') < 0 && bytes.IndexByte(head, '\r') >= 0 {
+		end = '\r'
+	}
+	for n := 1; ; n++ {
+		line, readErr := in.ReadBytes(end)
+		if readErr != nil && !errors.Is(readErr, io.EOF) {
+			return readErr
+		}
+		line = bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r"))
+		if text := bytes.TrimSpace(line); len(text) > 0 && text[0] != '#' {
+			if err := f(line); err != nil {
+				return fmt.Errorf("line %d: %w", n, err)
+			}
+		}
+		if readErr != nil {
+			return nil
+		}
+	}
+}
+
+// firstLine returns the start of the first line that eachLine would deliver, or nil. It consumes nothing.
+func firstLine(in *bufio.Reader) (first []byte) {
+	head, _ := in.Peek(in.Size())
+	_ = eachLine(bytes.NewReader(head), func(line []byte) error { // the only error is errDone
+		first = line
+		return errDone
+	})
+	return first
+}
+
+// isCommand reports whether a line starts with the name of a command.
+func isCommand(line []byte) bool {
+	name, _ := cutWord(line)
+	name = bytes.ToUpper(bytes.Trim(name, `"'`))
+	return string(name) == "PUT" || catalog.Commands.Lookup(name) != nil
+}

@@ -1,0 +1,203 @@
+package redisimport
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/respclient"
+)
+
+// serverInfo has the fields of a server's INFO.
+type serverInfo map[string]string
+
+func (i serverInfo) isCluster() bool { return i["cluster_enabled"] == "1" || i["mode"] == "cluster" }
+func (i serverInfo) isReplica() bool { return i["role"] == "slave" || i["role"] == "replica" }
+
+// readInfo falls back to the fields of HELLO, which needs no permission. The result is empty if the server refuses both.
+func readInfo(ctx context.Context, conn *respclient.Conn) (serverInfo, error) {
+	info := serverInfo{}
+	reply, err := conn.Do(ctx, "INFO")
+	if err == nil {
+		for line := range strings.Lines(string(reply.Text)) {
+			name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
+			info[name] = value
+		}
+		return info, nil
+	}
+	if isRefusal(err) {
+		reply, err = conn.Do(ctx, "HELLO", "2")
+	}
+	if err != nil && !isRefusal(err) {
+		return nil, err
+	}
+	for i := 0; i+1 < len(reply.Elements); i += 2 {
+		info[string(reply.Elements[i].Text)] = string(reply.Elements[i+1].Text)
+	}
+	return info, nil
+}
+
+// with calls f with a connection of its own, which has connectTime for its questions.
+func (o *Origin) with(ctx context.Context, f func(context.Context, *respclient.Conn) error) error {
+	conn, _, err := o.connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	ctx, cancel := context.WithTimeout(ctx, connectTime)
+	defer cancel()
+	return f(ctx, conn)
+}
+
+func (o *Origin) info(ctx context.Context) (info serverInfo, err error) {
+	err = o.with(ctx, func(ctx context.Context, conn *respclient.Conn) error {
+		info, err = readInfo(ctx, conn)
+		return err
+	})
+	return info, err
+}
+
+// topology is the servers that together have all keys of an origin.
+type topology struct {
+	servers []*Origin
+	// slots has the address of each slot's primary. It is nil unless a whole Redis Cluster is imported.
+	slots []string
+	// seed is the INFO of the server that the user named.
+	seed serverInfo
+}
+
+func (t *topology) addresses() []string {
+	var all []string
+	for _, server := range t.servers {
+		all = append(all, server.address)
+	}
+	return all
+}
+
+func (o *Origin) topology(ctx context.Context) (*topology, error) {
+	t := &topology{servers: []*Origin{o}}
+	err := o.with(ctx, func(ctx context.Context, conn *respclient.Conn) (err error) {
+		if t.seed, err = readInfo(ctx, conn); err != nil {
+			return err
+		}
+		if cmp.Or(t.seed["redis_mode"], t.seed["server_mode"], t.seed["mode"]) == "sentinel" {
+			return fmt.Errorf("%s is a Sentinel: name the primary, which SENTINEL GET-MASTER-ADDR-BY-NAME shows", o)
+		}
+		if !t.seed.isCluster() || o.OnlyNode {
+			return nil
+		}
+		reply, err := conn.Do(ctx, "CLUSTER", "SLOTS")
+		if err == nil {
+			err = t.readSlots(o, reply)
+		}
+		if err != nil {
+			return fmt.Errorf("%s is a node of a Redis Cluster: %w. %s", o, err, onlyNodeAdvice)
+		}
+		return nil
+	})
+	return t, err
+}
+
+const onlyNodeAdvice = "To import the primaries one by one, use --only-node"
+
+func (t *topology) readSlots(seed *Origin, reply *respclient.Reply) error {
+	t.servers, t.slots = nil, make([]string, ring.Slots)
+	for _, r := range reply.Elements {
+		if len(r.Elements) < 3 || len(r.Elements[2].Elements) < 2 {
+			return respclient.ErrProtocol
+		}
+		primary := seed.at(string(r.Elements[2].Elements[0].Text), string(r.Elements[2].Elements[1].Text))
+		if !slices.Contains(t.addresses(), primary.address) {
+			t.servers = append(t.servers, primary)
+		}
+		for slot := max(parse(r.Elements[0].Text), 0); slot <= min(parse(r.Elements[1].Text), ring.Slots-1); slot++ {
+			t.slots[slot] = primary.address
+		}
+	}
+	slices.SortFunc(t.servers, func(a, b *Origin) int { return strings.Compare(a.address, b.address) })
+	if slot := slices.Index(t.slots, ""); slot >= 0 {
+		return fmt.Errorf("no primary serves slot %d", slot)
+	}
+	return nil
+}
+
+// stableTopology is topology for a copy that does not follow changes, and so would miss a key that moves meanwhile.
+func (o *Origin) stableTopology(ctx context.Context) (*topology, error) {
+	t, err := o.topology(ctx)
+	if err != nil || t.slots == nil {
+		return t, err
+	}
+	return t, inParallel(ctx, len(t.servers), func(ctx context.Context, i int) error {
+		return t.servers[i].with(ctx, func(ctx context.Context, conn *respclient.Conn) error {
+			reply, err := conn.Do(ctx, "CLUSTER", "NODES")
+			if err == nil && (strings.Contains(string(reply.Text), "->-") || strings.Contains(string(reply.Text), "-<-")) {
+				err = fmt.Errorf("%w: run the command again when that is over", errResharded)
+			}
+			if err != nil {
+				return fmt.Errorf("%s: %w", t.servers[i], err)
+			}
+			return nil
+		})
+	})
+}
+
+func (o *Origin) checkUnchanged(ctx context.Context, before *topology) error {
+	if before.slots == nil {
+		return nil
+	}
+	after, err := o.stableTopology(ctx)
+	if err == nil && !slices.Equal(before.slots, after.slots) {
+		return fmt.Errorf("%w: run the command again when that is over", errResharded)
+	}
+	return err
+}
+
+// Inspect checks that all servers of the origin can be reached and, for a cutover, that they are primaries. It returns what
+// the user should know before the import starts.
+func (o *Origin) Inspect(ctx context.Context, cutover bool) (remarks []string, err error) {
+	t, err := o.topology(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case t.slots != nil:
+		remarks = append(remarks, "Importing the whole Redis Cluster, from its primaries "+strings.Join(t.addresses(), ", ")+".")
+	case t.seed.isCluster():
+		remarks = append(remarks, fmt.Sprintf("Importing only the slots of %s. The other primaries of its Redis Cluster are left out.", o))
+	}
+	for _, server := range t.servers {
+		info, err := server.info(ctx)
+		if err != nil && t.slots != nil {
+			err = fmt.Errorf("a primary of the Redis Cluster cannot be reached: %w. %s", err, onlyNodeAdvice)
+		}
+		if err == nil && cutover {
+			err = server.checkPrimary(info)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if info.isReplica() && info["master_link_status"] == "down" {
+			remarks = append(remarks, fmt.Sprintf("%s is a replica that has lost its primary, so its data may be stale.", server))
+		}
+		if info["min_slaves_good_slaves"] != "" {
+			remarks = append(remarks, fmt.Sprintf("%s counts kvctl as a replica: raise min-replicas-to-write by one meanwhile.", server))
+		}
+	}
+	return remarks, nil
+}
+
+// checkPrimary refuses a cutover at a server whose pause would not stop the writes.
+func (o *Origin) checkPrimary(info serverInfo) error {
+	switch {
+	case info.isReplica():
+		primary := net.JoinHostPort(info["master_host"], info["master_port"])
+		return fmt.Errorf("%s is a replica, and pausing it does not stop writes: run --cutover against its primary, %s", o, primary)
+	case info["master_repl_offset"] == "":
+		return errors.New(o.address + " does not show its replication offset: allow the user to run INFO")
+	}
+	return nil
+}

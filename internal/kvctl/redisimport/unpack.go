@@ -1,0 +1,39 @@
+package redisimport
+
+import (
+	"bufio"
+	"bytes"
+	"compress/bzip2"
+	"compress/gzip"
+	"errors"
+	"io"
+
+	"github.com/klauspost/compress/zstd"
+)
+
+// unpack returns what is in a compressed file, or the file itself if it is none.
+func unpack(in io.Reader) (*bufio.Reader, error) {
+	const enough = 256 << 10
+	file := bufio.NewReaderSize(in, enough)
+	head, err := file.Peek(6)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	var unpacked io.Reader
+	switch {
+	case bytes.HasPrefix(head, []byte("\x1f\x8b")):
+		unpacked, err = gzip.NewReader(file)
+	case bytes.HasPrefix(head, []byte("\x28\xb5\x2f\xfd")):
+		unpacked, err = zstd.NewReader(file, zstd.WithDecoderConcurrency(1))
+	case bytes.HasPrefix(head, []byte("BZh")):
+		unpacked, err = bzip2.NewReader(file), nil
+	case bytes.HasPrefix(head, []byte("\xfd7zXZ")), bytes.HasPrefix(head, []byte("\x04\x22\x4d\x18")), bytes.HasPrefix(head, []byte("PK")):
+		return nil, errors.New("it is packed as xz, lz4 or zip: unpack it, and give - to read the standard input")
+	default:
+		return file, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return bufio.NewReaderSize(unpacked, enough), nil
+}

@@ -1,0 +1,313 @@
+package redisimport
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
+	"github.com/ringkv/ringkv/internal/respclient"
+)
+
+const (
+	// writers is how many batches are under way. The leaders put what comes together into one entry
+	// of their logs.
+	writers = 8
+	// batchCommands and batchBytes are about how much a batch has.
+	batchCommands = 1000
+	batchBytes    = 256 << 10
+	// answerTime is how long the answers to a batch are waited for.
+	answerTime = time.Minute
+	// patience is how long a command is sent again that fails for what passes, such as an election.
+	patience = 2 * time.Minute
+	// pause is how long nothing is sent after that.
+	pause = 50 * time.Millisecond
+)
+
+// Writer writes to a cluster, each command to the leader of its key. It is used by one goroutine. What
+// is not surely executed is sent again, so executing it twice must do no harm.
+type Writer struct {
+	routes *respcluster.Routes
+	answer func(key []byte, reply *respclient.Reply)
+	// resent, if set, is called instead of answer for a command that an earlier attempt may have executed.
+	resent  func(key, command []byte, reply *respclient.Reply)
+	ctx     context.Context
+	stop    context.CancelCauseFunc
+	batches chan *batch
+	room    sync.Pool // of batches
+	open    *batch
+	own     links // for Do
+	running sync.WaitGroup
+	pending sync.WaitGroup // batches that were handed over
+}
+
+// NewWriter connects to a cluster. answer is called with the last reply to every command of Write, on
+// any goroutine.
+func NewWriter(ctx context.Context, o respcluster.Options, answer func(key []byte, reply *respclient.Reply)) (*Writer, error) {
+	routes, err := respcluster.NewRoutes(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	w := &Writer{routes: routes, answer: answer, batches: make(chan *batch), own: links{routes: routes}}
+	w.ctx, w.stop = context.WithCancelCause(ctx)
+	w.room.New = func() any { return new(batch) }
+	w.open = new(batch)
+	for range writers {
+		w.running.Go(func() {
+			l := links{routes: routes}
+			defer l.close()
+			for b := range w.batches {
+				w.write(&l, b)
+			}
+		})
+	}
+	return w, nil
+}
+
+// Write sends one command about a key soon, in no order with those about other keys. add appends it to
+// what is sent.
+func (w *Writer) Write(key []byte, add func(dst []byte) []byte) error {
+	b := w.open
+	r := request{slot: int(ring.Slot(key)), key: [2]int{len(b.keys), len(b.keys) + len(key)}, from: len(b.commands)}
+	b.keys = append(b.keys, key...)
+	b.commands = add(b.commands)
+	r.to = len(b.commands)
+	b.requests = append(b.requests, r)
+	if len(b.requests) < batchCommands && len(b.commands) < batchBytes {
+		return nil
+	}
+	return w.hand()
+}
+
+// hand gives the open batch to a goroutine that is free.
+func (w *Writer) hand() error {
+	if len(w.open.requests) > 0 {
+		w.pending.Add(1)
+		select {
+		case w.batches <- w.open:
+			w.open = w.room.Get().(*batch)
+		case <-w.ctx.Done():
+			w.pending.Done()
+		}
+	}
+	return context.Cause(w.ctx)
+}
+
+// Flush sends what is left and waits for all answers.
+func (w *Writer) Flush() error {
+	err := w.hand()
+	w.pending.Wait()
+	return cmp.Or(err, context.Cause(w.ctx))
+}
+
+// Do executes commands about one key, one after the other, and returns the last reply. An error reply
+// to any of them is an error.
+func (w *Writer) Do(key []byte, commands ...[][]byte) (*respclient.Reply, error) {
+	var out []byte
+	for _, c := range commands {
+		out = respclient.AppendCommand(out, c...)
+	}
+	for began := time.Now(); ; {
+		link := w.own.to(w.routes.Of(int(ring.Slot(key))))
+		var failed error
+		err := link.Exchange(w.ctx, answerTime, out, len(commands), func() {
+			if _, moved := w.routes.Moved(&link.Reply, link.Server); moved {
+				failed = errMoved
+			} else if failed == nil {
+				failed = link.Reply.Err()
+			}
+		})
+		if err != nil {
+			failed = err
+			w.routes.Broken(w.ctx)
+		}
+		if !passes(failed) {
+			return &link.Reply, failed
+		}
+		if err := wait(w.ctx, began, failed); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// errMoved is the error for a command that another server has to execute.
+var errMoved = errors.New("the leader has changed")
+
+// Stop ends the writing for a reason, which later calls return.
+func (w *Writer) Stop(reason error) { w.stop(reason) }
+
+// Close is Flush, and ends the connections.
+func (w *Writer) Close() error {
+	err := w.Flush()
+	close(w.batches)
+	w.running.Wait()
+	w.own.close()
+	w.stop(nil)
+	return err
+}
+
+// write executes a batch.
+func (w *Writer) write(l *links, b *batch) {
+	defer w.pending.Done()
+	for began := time.Now(); w.ctx.Err() == nil; {
+		failed := b.exchange(w.ctx, l, w.reply)
+		if failed == nil {
+			break
+		}
+		if err := wait(w.ctx, began, failed); err != nil {
+			w.stop(err)
+		}
+	}
+	b.keys, b.commands, b.requests = b.keys[:0], b.commands[:0], b.requests[:0]
+	w.room.Put(b)
+}
+
+func (w *Writer) reply(b *batch, r *request, reply *respclient.Reply) {
+	if key := b.keys[r.key[0]:r.key[1]]; r.attempted && w.resent != nil {
+		w.resent(key, b.commands[r.from:r.to], reply)
+	} else {
+		w.answer(key, reply)
+	}
+}
+
+// wait pauses before something is sent again, or returns why it is not.
+func wait(ctx context.Context, began time.Time, failed error) error {
+	if time.Since(began) > patience {
+		return fmt.Errorf("the cluster has not taken a write for %v: %w", patience, failed)
+	}
+	select {
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-time.After(pause):
+		return nil
+	}
+}
+
+// passes tells whether an error may be gone in a moment: a lost connection, or an election in which the
+// command was not executed, or perhaps was.
+func passes(err error) bool {
+	answer, answered := errors.AsType[respclient.ServerError](err)
+	if !answered {
+		return err != nil
+	}
+	switch answer.Prefix() {
+	case "CLUSTERDOWN", "UNKNOWNRESULT", "TRYAGAIN", "LOADING":
+		return true
+	}
+	return false
+}
+
+// batch is commands that are sent together.
+type batch struct {
+	keys, commands []byte
+	requests       []request
+}
+
+// request is a command of a batch.
+type request struct {
+	slot     int
+	key      [2]int // where it is in keys
+	from, to int    // where it is in commands
+	done     bool
+	// attempted is set once the command has been sent without a final reply.
+	attempted bool
+}
+
+// exchange sends what is not done yet, to all servers at once. It returns the last error that passes.
+func (b *batch) exchange(ctx context.Context, l *links, answer func(*batch, *request, *respclient.Reply)) error {
+	l.begin()
+	for i := range b.requests {
+		if r := &b.requests[i]; !r.done {
+			l.queue(l.routes.Of(r.slot), i, b.commands[r.from:r.to])
+		}
+	}
+	var all sync.WaitGroup
+	for _, link := range l.busy {
+		all.Go(func() {
+			n := 0
+			err := link.Exchange(ctx, answerTime, link.out, len(link.sent), func() {
+				r := &b.requests[link.sent[n]]
+				n++
+				if _, moved := l.routes.Moved(&link.Reply, link.Server); moved {
+					link.failed = errMoved
+				} else if err := link.Reply.Err(); passes(err) {
+					link.failed = err
+				} else {
+					r.done = true
+					answer(b, r, &link.Reply)
+				}
+			})
+			if err != nil {
+				link.failed = err
+			}
+		})
+	}
+	all.Wait()
+	var failed error
+	for _, link := range l.busy {
+		if link.failed == nil {
+			continue
+		}
+		failed = link.failed
+		for _, i := range link.sent {
+			b.requests[i].attempted = true
+		}
+		if _, answered := errors.AsType[respclient.ServerError](failed); !answered && !errors.Is(failed, errMoved) {
+			l.routes.Broken(ctx)
+		}
+	}
+	return failed
+}
+
+// links are connections to all servers, for one goroutine.
+type links struct {
+	routes *respcluster.Routes
+	all    map[string]*link
+	busy   []*link
+}
+
+// link is one of them, with what is to be sent.
+type link struct {
+	*respcluster.Link
+	out    []byte
+	sent   []int // which requests they are
+	failed error
+}
+
+func (l *links) to(server string) *link {
+	if l.all == nil {
+		l.all = map[string]*link{}
+	}
+	if l.all[server] == nil {
+		l.all[server] = &link{Link: l.routes.Link(server)}
+	}
+	return l.all[server]
+}
+
+// queue makes a command one of those that a server is sent next.
+func (l *links) queue(server string, request int, command []byte) {
+	link := l.to(server)
+	if len(link.sent) == 0 {
+		l.busy = append(l.busy, link)
+	}
+	link.out = append(link.out, command...)
+	link.sent = append(link.sent, request)
+}
+
+// begin forgets what was sent.
+func (l *links) begin() {
+	for _, b := range l.busy {
+		b.out, b.sent, b.failed = b.out[:0], b.sent[:0], nil
+	}
+	l.busy = l.busy[:0]
+}
+
+func (l *links) close() {
+	for _, link := range l.all {
+		link.Close()
+	}
+}

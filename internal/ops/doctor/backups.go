@@ -1,0 +1,64 @@
+package doctor
+
+import (
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/ops/target"
+)
+
+// From these ages on the alerts RingkvBackupTooOld and RingkvBackupNotVerified fire.
+const (
+	oldBackup  = 26 * time.Hour
+	longUnread = 9 * 24 * time.Hour
+)
+
+// backups: whether the cluster would come back after an accident.
+func (e *exam) backups() {
+	s := e.o.Backups
+	switch {
+	case s == nil:
+		return
+	case s.Settings.Place.URL == "":
+		if e.reachable() { // it is more than a trial on this machine
+			e.note("https://github.com/ringkv/ringkv/blob/main/docs/operate/backup.md#switch-it-on",
+				"there are no backups: copies do not help against a wrong command or a deleted namespace")
+		}
+		return
+	}
+	until := target.Restorable(s, e.o.At)
+	if p := s.Problem; p != nil {
+		e.problem(e.about(string(p.Reason)), "%s: %s; %s", p.Reason, p.Message, until)
+	}
+	if warning := s.EarlierBackups(); warning != "" && !e.o.IgnoresEarlierBackups {
+		e.problem(e.about("EarlierBackupsFound"), "%s", warning)
+	}
+	e.ages()
+	for _, b := range s.Backups {
+		if b.Damage != "" {
+			e.problem(e.about("BackupDamaged"), "backup %s is damaged: %s; %s", b.Name, b.Damage, until)
+			break // the newest says enough
+		}
+	}
+}
+
+// ages: whether there is a new backup, and whether one was read back. Only who looks after the cluster knows what is old
+// there: the keeper itself reports a schedule that was missed.
+func (e *exam) ages() {
+	s := e.o.Backups
+	newest := target.Newest(s)
+	if newest == nil {
+		return
+	}
+	since := func(m cluster.Millis) time.Duration { return e.o.At.Sub(time.UnixMilli(int64(m))) }
+	if until := max(newest.Taken, newest.RestorableTo); since(until) > oldBackup {
+		e.note("PROGRAM backup now", "what was written since %s is in no backup", target.Moment(until, e.o.At))
+	}
+	var verified cluster.Millis
+	for _, b := range s.Backups {
+		verified = max(verified, b.Verified)
+	}
+	if verified > 0 && since(verified) > longUnread {
+		e.note("PROGRAM backup verify latest", "no backup was read back since %s", target.Moment(verified, e.o.At))
+	}
+}

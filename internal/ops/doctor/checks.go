@@ -1,0 +1,343 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/units"
+)
+
+// operator: whether anybody carries out what is wished.
+func (e *exam) operator() {
+	if e.o.Stale != "" {
+		e.problem(e.o.Remedy, "%s: until then nobody carries out changes, replaces lost copies or starts nodes again", e.o.Stale)
+	}
+}
+
+// coordinator: what it says itself, and whether it can be believed.
+func (e *exam) coordinator() {
+	e.operator()
+	if e.o.RecordErr != nil {
+		e.problem("restore it: nothing is changed without it", "the coordinator's record cannot be read: %v", e.o.RecordErr)
+	}
+	for _, b := range e.o.Blocked {
+		for _, fault := range faults(b) {
+			switch reason, _, _ := strings.Cut(fault, ": "); {
+			case slices.Contains(passing, reason):
+				e.note("", "%s", fault)
+			case !e.findsItself(fault):
+				e.problem(e.about(fault), "%s", fault)
+			}
+		}
+	}
+	if e.settling() {
+		e.note("", "data is moving: %d of %d copies of partitions made", e.o.Progress.MovesDone, e.o.Progress.MovesTotal)
+	}
+}
+
+// passing are reasons that end by themselves, unless there are others.
+var passing = []string{"Starting", "Restoring", "NotObserved", "Deleting"}
+
+// findsItself tells whether what the coordinator says is what the checks below see with
+// their own eyes, and tell with more words.
+func (e *exam) findsItself(what string) bool {
+	node := func(is func(*target.Node) bool) bool {
+		return slices.ContainsFunc(e.o.Nodes, func(n target.Node) bool { return is(&n) })
+	}
+	switch reason, _, _ := strings.Cut(what, ": "); reason {
+	case "NodesDown", "CopiesMissing":
+		return node(func(n *target.Node) bool { return !n.Up() })
+	case "PartitionsUnavailable", "Unavailable":
+		return slices.ContainsFunc(e.partitions, func(p target.Partition) bool { return p.Leader == nil })
+	case "NodeProblems":
+		return node(func(n *target.Node) bool { return n.Status != nil && len(n.Status.Problems) > 0 })
+	}
+	return false
+}
+
+// nodes: who does not answer, and who cannot serve.
+func (e *exam) nodes() {
+	for i := range e.o.Nodes {
+		n := &e.o.Nodes[i]
+		switch {
+		case n.Life == "" && e.o.Object != "" && e.o.Stale != "":
+			continue // nobody is there to make its pod
+		case !n.Up():
+			e.problem(e.bringBack(n), "node %s is down: %v", n.Name, n.Err)
+		case n.NotReady != "":
+			e.problem("if it stays so, look at the partitions below and at the node's log", "node %s is not ready: %s", n.Name, n.NotReady)
+		}
+		if n.Status == nil {
+			continue
+		}
+		for _, p := range n.Status.Problems {
+			if !strings.HasPrefix(p, cluster.DiskIsFull) { // which room tells
+				e.problem("", "node %s: %s", n.Name, p)
+			}
+		}
+	}
+}
+
+// bringBack says what to do about a node that is down.
+func (e *exam) bringBack(n *target.Node) string {
+	switch {
+	case e.o.Object == "":
+		if n.LastExit != "" {
+			return fmt.Sprintf("its process ended (%s): look at its log and bring it back with its volume", n.LastExit)
+		}
+		return "look at its log and bring it back with its volume"
+	case n.Volume != nil && n.Volume.Closed:
+		return fmt.Sprintf("kubectl uncordon %s; if that machine will not be back: PROGRAM emptymachine %[1]s", n.Volume.Machine)
+	case n.Volume != nil && n.Volume.Waits:
+		return "KUBECTL describe pvc " + n.Volume.Claim
+	case n.Life == "":
+		return "see why Kubernetes makes no pod: KUBECTL get events --sort-by=.lastTimestamp"
+	case n.LastExit != "":
+		return fmt.Sprintf("its process ended (%s): KUBECTL logs %s --previous; if its volume is lost or damaged: PROGRAM replacevolume %[2]s", n.LastExit, n.Name)
+	}
+	return fmt.Sprintf("KUBECTL describe pod %s; if its volume is lost: PROGRAM replacevolume %[1]s", n.Name)
+}
+
+// machines: a drain cannot end where several volumes of the cluster are tied to the
+// machine. The first pod to go finds no other place, and while it is away the
+// disruption budget lets no second one go.
+func (e *exam) machines() {
+	on := map[string][]string{}
+	waits := map[string]bool{}
+	for i := range e.o.Nodes {
+		if n := &e.o.Nodes[i]; n.Volume != nil && n.Volume.Closed {
+			on[n.Volume.Machine] = append(on[n.Volume.Machine], fmt.Sprintf("%s (%s)", n.Name, n.Volume.Claim))
+			waits[n.Volume.Machine] = waits[n.Volume.Machine] || !n.Up()
+		}
+	}
+	for _, machine := range slices.Sorted(maps.Keys(on)) {
+		if len(on[machine]) > 1 && waits[machine] {
+			e.problem("PROGRAM emptymachine "+machine, "machine %s cannot be drained: it alone has the volumes of %s, and only one node may be away at a time", machine, list(on[machine]))
+		}
+	}
+}
+
+// leaders: partitions that nobody leads cannot be read or written.
+func (e *exam) leaders() {
+	if e.o.ClusterID() == "" {
+		return // a new cluster has none yet
+	}
+	var lost, undecided []string
+	down := map[string]bool{}
+	for _, p := range e.partitions {
+		switch {
+		case p.Leader != nil:
+		case p.Majority():
+			undecided = append(undecided, strconv.Itoa(int(p.ID)))
+		default:
+			lost = append(lost, strconv.Itoa(int(p.ID)))
+			for _, c := range p.Copies {
+				if !c.Answers {
+					down[c.Node] = true
+				}
+			}
+		}
+	}
+	if len(lost) > 0 {
+		advice := "wait until the nodes have started"
+		if len(down) > 0 {
+			advice = "bring back " + list(slices.Sorted(maps.Keys(down))) + ", enough of them for a majority of each partition's copies"
+		}
+		e.problem(advice, "%s can be neither read nor written, since no majority of their copies answers: %s", units.Plural(len(lost), "partition"), list(lost))
+	}
+	if len(undecided) > 0 {
+		e.problem(electing, "%s without a leader, although a majority answers: %s", units.Plural(len(undecided), "partition"), list(undecided))
+	}
+}
+
+// copies: partitions with fewer than there should be.
+func (e *exam) copies() {
+	wanted := min(e.o.ReplicationFactor(), len(e.o.Nodes))
+	var few, last []string
+	for _, p := range e.partitions {
+		switch good := p.Good(); {
+		case p.Leader == nil || good >= wanted:
+		case good == 1:
+			last = append(last, strconv.Itoa(int(p.ID)))
+		default:
+			few = append(few, strconv.Itoa(int(p.ID)))
+		}
+	}
+	if len(last) > 0 {
+		e.problem("keep the node that has it running, and bring the others back", "one good copy alone is left of %s: %s", units.Plural(len(last), "partition"), list(last))
+	}
+	if len(few) > 0 {
+		advice := "bring back the nodes that are down"
+		if e.settling() {
+			advice = "the missing ones are being made"
+		}
+		e.problem(advice, "fewer than %d good copies of %s: %s", wanted, units.Plural(len(few), "partition"), list(few))
+	}
+}
+
+// damage: copies that their nodes refuse.
+func (e *exam) damage() {
+	for _, p := range e.partitions {
+		for _, c := range p.Copies {
+			if c.Refused != "" {
+				e.problem("it is made anew from the others by itself; check the disk of that node (kvctl wal verify, on its volume while it is stopped, says what is damaged)",
+					"the copy of partition %d on %s is damaged: %s", p.ID, c.Node, c.Refused)
+			}
+		}
+	}
+}
+
+// Below these parts of a node's disk and memory that are free it is time to act.
+const (
+	lowDisk   = 0.10
+	lessDisk  = 0.15 // from here on it is time to plan; the alert RingkvVolumeFilling has it, too
+	lowMemory = 0.15
+)
+
+func (e *exam) room() {
+	for _, n := range e.o.Nodes {
+		s := n.Status
+		if s == nil {
+			continue
+		}
+		free := fmt.Sprintf("%s of %s free", units.Bytes(s.DiskFree), units.Bytes(s.DiskTotal))
+		data := fmt.Sprintf("%s of data, and can take snapshots of %s", units.Bytes(s.DiskData), units.Bytes(s.DiskDataLimit))
+		full := slices.IndexFunc(s.Problems, func(p string) bool { return strings.HasPrefix(p, cluster.DiskIsFull) })
+		switch {
+		case full >= 0:
+			_, advice, _ := strings.Cut(s.Problems[full], "; ")
+			e.problem(cmp.Or(advice, "give it a larger volume, add nodes, or delete what else is on it"),
+				"%s refuses writes, since its disk is almost full: %s", n.Name, free)
+		case s.DiskTotal > 0 && float64(s.DiskFree)/float64(s.DiskTotal) < lowDisk:
+			e.problem("give it a larger volume or add nodes: writes are refused before the disk is full", "the disk of %s is almost full: %s", n.Name, free)
+		case s.DiskDataLimit > 0 && float64(s.DiskData)/float64(s.DiskDataLimit) > 1-lessDisk:
+			e.problem("give it a larger volume, add nodes or delete keys: at the limit, writes to all its partitions get DISKFULL",
+				"the disk of %s holds %s", n.Name, data)
+		case s.DiskTotal > 0 && float64(s.DiskFree)/float64(s.DiskTotal) < lessDisk:
+			e.note("plan for a larger volume or more nodes", "the disk of %s fills up: %s", n.Name, free)
+		}
+		if used := float64(s.MemoryUsed) / float64(s.MemoryLimit); s.MemoryLimit > 0 && used > 1-lowMemory {
+			e.problem("give it more memory, delete keys, or add nodes to every zone: at the limit, writes to all its partitions get OOM",
+				"the data of %s takes %s of the %s that it may take", n.Name, units.Bytes(s.MemoryUsed), units.Bytes(s.MemoryLimit))
+		}
+	}
+}
+
+// maps: nodes that have not heard of the newest map.
+func (e *exam) maps() {
+	if e.o.Record == nil || e.o.Record.Map == nil {
+		return
+	}
+	m := e.o.Record.Map
+	for _, n := range e.o.Nodes {
+		s := n.Status
+		switch {
+		case s == nil:
+		case s.ClusterID != "" && s.ClusterID != m.ClusterID:
+			e.problem("give it an empty volume, or take it away", "node %s belongs to another cluster: %s", n.Name, s.ClusterID)
+		case s.Revision > m.Revision:
+			e.problem("restore the coordinator's newest record: with an old one nothing is changed",
+				"node %s has map revision %d, the coordinator's record only %d", n.Name, s.Revision, m.Revision)
+		case s.Revision < m.Revision:
+			e.note("", "node %s has map revision %d and is about to get %d", n.Name, s.Revision, m.Revision)
+		}
+	}
+	for _, member := range m.Members {
+		if member.State == cluster.MemberLost {
+			e.problem("its copies are made anew from the others; nothing to do but to find out why", "the volume of node %s (%s) is lost", member.Name, member.ID.Short())
+		}
+	}
+}
+
+// manyRestarts is more than an upgrade and an accident.
+const manyRestarts = 3
+
+func (e *exam) restarts() {
+	for _, n := range e.o.Nodes {
+		if n.Restarts >= manyRestarts {
+			e.note("look at its log for the reason", "node %s was started again %d times; it ended with: %s", n.Name, n.Restarts, n.LastExit)
+		}
+	}
+}
+
+// farBehind is a lag, in log entries, that a healthy follower does not have.
+const farBehind = 10_000
+
+func (e *exam) lag() {
+	worst := map[string]int64{}
+	for _, p := range e.partitions {
+		for _, c := range p.Copies {
+			if c.Answers && c.Behind > farBehind {
+				worst[c.Node] = max(worst[c.Node], c.Behind)
+			}
+		}
+	}
+	for _, node := range slices.Sorted(maps.Keys(worst)) {
+		e.problem("look at its disk (ringkv_log_sync_seconds_max) and its network", "copies on %s are up to %s log entries behind", node, units.Count(worst[node]))
+	}
+}
+
+// zones: partitions that the loss of one zone would take.
+func (e *exam) zones() {
+	zoneOf := map[string]string{}
+	zones := map[string]bool{}
+	for _, n := range e.o.Nodes {
+		zone := n.Zone
+		if zone == "" && n.Status != nil {
+			zone = n.Status.Zone
+		}
+		zoneOf[n.Name], zones[zone] = zone, true
+	}
+	if len(zones) < 2 || e.o.ReplicationFactor() < 2 {
+		return
+	}
+	var together []string
+	for _, p := range e.partitions {
+		in := map[string]bool{}
+		for _, c := range p.Copies {
+			in[zoneOf[c.Node]] = true
+		}
+		if len(p.Copies) > 1 && len(in) == 1 {
+			together = append(together, strconv.Itoa(int(p.ID)))
+		}
+	}
+	if len(together) > 0 {
+		e.note("moves spread them by themselves where the nodes allow it", "all copies in one zone: %s: %s", units.Plural(len(together), "partition"), list(together))
+	}
+}
+
+// durability: what the wish itself risks.
+func (e *exam) durability() {
+	switch e.o.ReplicationFactor() {
+	case 1:
+		e.note(e.moreCopies(), "there is one copy of every key: what its node loses is lost")
+	case 2:
+		e.note(e.moreCopies(), "there are two copies of every key: writes need both, and wait while one node is down")
+	}
+}
+
+// moreCopies says how to get three copies of every key, each on a node of its own.
+func (e *exam) moreCopies() string {
+	if missing := 3 - len(e.o.Nodes); missing > 0 {
+		return fmt.Sprintf("add %s first, each with PROGRAM addnode; then PROGRAM setcopies 3", units.Plural(missing, "node"))
+	}
+	return "PROGRAM setcopies 3"
+}
+
+func (e *exam) versions() {
+	versions := map[string]bool{}
+	for _, n := range e.o.Nodes {
+		if n.Status != nil {
+			versions[n.Status.Version] = true
+		}
+	}
+	if len(versions) > 1 {
+		e.note("finish the upgrade", "nodes run different versions: %s", list(slices.Sorted(maps.Keys(versions))))
+	}
+}

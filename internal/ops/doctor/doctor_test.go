@@ -1,0 +1,249 @@
+package doctor
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/ops/target/targettest"
+)
+
+func TestAHealthyClusterHasNoFindings(t *testing.T) {
+	require.Empty(t, Examine(targettest.Observe(3, 16, 3), "kvctl"))
+}
+
+func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
+	for name, test := range map[string]struct {
+		harm    func(o *target.Observation)
+		healthy bool
+		want    []string // in this order
+	}{
+		"a node is down": {
+			harm: func(o *target.Observation) { targettest.Down(o, "n2"); targettest.Lead(o) },
+			want: []string{"node n2 is down: dial tcp n2:7000: connect: connection refused", "fewer than 3 good copies of 16 partitions: 0, 1, 2, 3, 4 and 11 more"},
+		},
+		"an election runs": {
+			harm: func(o *target.Observation) {
+				for _, n := range o.Nodes {
+					if r := targettest.Replica(o, n.Name, 7); r.Role == cluster.RoleLeader {
+						r.Role, r.Progress = cluster.RoleCandidate, nil
+					}
+				}
+			},
+			want: []string{"1 partition without a leader, although a majority answers: 7"},
+		},
+		"the majority is gone": {
+			harm: func(o *target.Observation) { targettest.Down(o, "n2"); targettest.Down(o, "n3") },
+			want: []string{"node n2 is down", "node n3 is down", "can be neither read nor written, since no majority of their copies answers", "good copy alone is left"},
+		},
+		"a copy is damaged": {
+			harm: func(o *target.Observation) {
+				r := targettest.Replica(o, "n1", 5)
+				r.State, r.Reason, r.Role, r.Progress = cluster.ReplicaRefused, "segment 4 offset 96: checksum", "", nil
+				targettest.Lead(o)
+			},
+			want: []string{"fewer than 3 good copies of 1 partition: 5", "the copy of partition 5 on n1 is damaged: segment 4 offset 96: checksum"},
+		},
+		"a disk is almost full": {
+			harm: func(o *target.Observation) { o.Nodes[1].Status.DiskFree = 5 << 30 },
+			want: []string{"the disk of n2 is almost full: 5.0 GiB of 100.0 GiB free"},
+		},
+		"the next snapshot barely fits": {
+			harm: func(o *target.Observation) { s := o.Nodes[1].Status; s.DiskData, s.DiskDataLimit = 40<<30, 45<<30 },
+			want: []string{"the disk of n2 holds 40.0 GiB of data, and can take snapshots of 45.0 GiB"},
+		},
+		"a disk fills up": {
+			healthy: true,
+			harm:    func(o *target.Observation) { o.Nodes[1].Status.DiskFree = 12 << 30 },
+			want:    []string{"the disk of n2 fills up: 12.0 GiB of 100.0 GiB free"},
+		},
+		"the last backup is old": {
+			healthy: true,
+			harm: func(o *target.Observation) {
+				o.Backups = &targettest.NewBackups().Status
+				o.At = o.At.Add(10 * 24 * time.Hour)
+			},
+			want: []string{"is in no backup", "no backup was read back since"},
+		},
+		"memory is almost full": {
+			harm: func(o *target.Observation) { o.Nodes[0].Status.MemoryUsed = 900 << 20 },
+			want: []string{"the data of n1 takes 900.0 MiB of the 1.0 GiB that it may take"},
+		},
+		"a node says so itself": {
+			harm: func(o *target.Observation) { o.Nodes[2].Status.Problems = []string{"it has a cold"} },
+			want: []string{"node n3: it has a cold"},
+		},
+		"a disk is full": {
+			harm: func(o *target.Observation) {
+				o.Nodes[2].Status.Problems = []string{cluster.DiskIsFull + ": writes are refused"}
+				o.Nodes[2].Status.DiskFree = 5 << 30
+			},
+			want: []string{"n3 refuses writes, since its disk is almost full: 5.0 GiB of 100.0 GiB free"},
+		},
+		"the coordinator is blocked": {
+			harm: func(o *target.Observation) { o.Blocked = []string{"TooFewNodes: ask for more"} },
+			want: []string{"TooFewNodes: ask for more"},
+		},
+		"the record is old": {
+			harm: func(o *target.Observation) { o.Nodes[0].Status.Revision = 9 },
+			want: []string{"node n1 has map revision 9, the coordinator's record only 1"},
+		},
+		"a node of another cluster": {
+			harm: func(o *target.Observation) { o.Nodes[0].Status.ClusterID = "c2" },
+			want: []string{"node n1 belongs to another cluster: c2"},
+		},
+		"a copy is far behind": {
+			harm: func(o *target.Observation) {
+				for _, n := range o.Nodes {
+					if r := targettest.Replica(o, n.Name, 0); r.Role == cluster.RoleLeader {
+						r.LastIndex = 50_500
+						r.Progress[0].Match, r.Progress[1].Match = 50_500, 50_500
+					}
+				}
+			},
+			want: []string{"are up to 50,000 log entries behind"},
+		},
+		"weaknesses are no problems": {
+			healthy: true,
+			harm: func(o *target.Observation) {
+				*o = *targettest.Observe(3, 16, 1)
+				o.Nodes[0].Restarts, o.Nodes[0].LastExit = 4, "exit status 2"
+				o.Nodes[1].Status.Version = "v2"
+				o.Progress = target.Progress{MovesDone: 1, MovesTotal: 3}
+			},
+			want: []string{
+				"data is moving: 1 of 3 copies of partitions made", "node n1 was started again 4 times; it ended with: exit status 2",
+				"there is one copy of every key", "nodes run different versions: v1, v2",
+			},
+		},
+		"the operator is away": {
+			harm: func(o *target.Observation) { o.Stale = "the operator has not answered for 2 minutes" },
+			want: []string{"the operator has not answered for 2 minutes: until then nobody carries out changes"},
+		},
+		"several faults in one condition": {
+			harm: func(o *target.Observation) {
+				o.Blocked = []string{"DataLost: all is gone; restore it. Besides: StorageRefused: data-demo-0 cannot grow; it has 1Gi; NotOurs: Service demo"}
+			},
+			want: []string{"DataLost: all is gone; restore it", "StorageRefused: data-demo-0 cannot grow; it has 1Gi", "NotOurs: Service demo"},
+		},
+		"a drain that cannot end": {
+			harm: func(o *target.Observation) {
+				for i, claim := range []string{"data-n1", "data-n2"} {
+					o.Nodes[i].Volume = &target.Volume{Claim: claim, Machine: "worker2", Closed: true}
+				}
+				targettest.Down(o, "n2")
+				targettest.Lead(o)
+			},
+			want: []string{"node n2 is down", "machine worker2 cannot be drained: it alone has the volumes of n1 (data-n1), n2 (data-n2)", "fewer than 3 good copies"},
+		},
+		"a stopped cluster is well": {
+			healthy: true,
+			harm: func(o *target.Observation) {
+				for _, n := range []string{"n1", "n2", "n3"} {
+					targettest.Down(o, n)
+				}
+				o.Stopped = true
+			},
+			want: []string{"the cluster is stopped"},
+		},
+		"a new cluster waits for a volume": {
+			harm: func(o *target.Observation) {
+				for i := range o.Nodes {
+					targettest.Down(o, o.Nodes[i].Name)
+				}
+				o.Nodes[0].Volume, o.Record = &target.Volume{Claim: "data-n1", Waits: true}, nil
+				o.Blocked = []string{"Starting: the cluster is made when all of its nodes answer"}
+			},
+			want: []string{"node n1 is down", "node n2 is down", "node n3 is down", "Starting: the cluster is made when all of its nodes answer"},
+		},
+		"everybody gets in": {
+			healthy: true,
+			harm: func(o *target.Observation) {
+				for i := range o.Nodes {
+					o.Nodes[i].Status.UsersRevision = 0
+				}
+				o.Users = nil
+			},
+			want: []string{"there are no passwords"},
+		},
+		"everybody gets in again": {
+			healthy: true,
+			harm:    func(o *target.Observation) { o.Users.Mode = cluster.AccessOpen },
+			want:    []string{"there are no passwords"},
+		},
+		"nobody else reaches it": {
+			healthy: true,
+			harm: func(o *target.Observation) {
+				for i := range o.Nodes {
+					o.Nodes[i].Addresses[target.RESP] = "127.0.0.1:7000"
+				}
+				o.Users.Mode = cluster.AccessOpen
+			},
+		},
+		"passwords can be read on the way": {
+			healthy: true,
+			harm: func(o *target.Observation) {
+				for i := range o.Nodes {
+					o.Nodes[i].Status.ClusterTLSAddress = ""
+				}
+			},
+			want: []string{"passwords and data cross the network as clear text"},
+		},
+		"a node has not heard of who was deleted": {
+			harm: func(o *target.Observation) { o.Nodes[1].Status.UsersRevision = 7 },
+			want: []string{"node n1 has earlier users than the others (revision 1, not 7)", "node n3 has earlier users"},
+		},
+		"a certificate ends": {
+			harm: func(o *target.Observation) {
+				o.Nodes[0].Status.PeerTLS.Expires = cluster.MillisOf(o.At.Add(29 * 24 * time.Hour))
+				o.Nodes[1].Status.PeerTLS.Expires = cluster.MillisOf(o.At.Add(31 * 24 * time.Hour))
+			},
+			want: []string{"node n1 talks to the others ends at 2026-01-31T03:04:05Z"},
+		},
+		"all copies in one zone": {
+			healthy: true,
+			harm: func(o *target.Observation) {
+				*o = *targettest.Observe(4, 16, 3)
+				o.Nodes[3].Zone = "b"
+			},
+			want: []string{"all copies in one zone: "},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := targettest.Observe(3, 16, 3)
+			test.harm(o)
+			findings := Examine(o, "kvctl")
+			require.Equal(t, test.healthy, Healthy(findings))
+			require.Len(t, findings, len(test.want), "%+v", findings)
+			for i, want := range test.want {
+				require.Contains(t, findings[i].What, want)
+				if i > 0 {
+					require.False(t, findings[i].Problem && !findings[i-1].Problem, "problems come first")
+				}
+			}
+		})
+	}
+}
+
+func TestWhatToDoIsSpelledAsItIsTyped(t *testing.T) {
+	for _, test := range []struct{ program, object, blocked, want string }{
+		{"kubectl kv -n shop ", "kvcluster/demo", "StorageRefused: x", "set spec.storage to what the message says is possible: kubectl -n shop edit kvcluster/demo"},
+		{"kubectl kv -n shop ", "kvcluster/demo", "Paused: x", "let data move again: kubectl -n shop patch kvcluster/demo --type merge -p '{\"spec\":{\"rebalance\":{\"paused\":false}}}'"},
+		{"kvctl --dir x ", "", "NotEnoughRoom: x", "keep more nodes: kvctl --dir x addnode; or give them larger volumes or more memory"},
+		{"", "", "NotEnoughRoom: x", "keep more nodes: addnode; or give them larger volumes or more memory"},
+		{"kvctl ", "", "Unavailable: x", electing},
+		{"kvctl ", "", "PartitionsFixed: x", "run the newest image on all nodes, or set spec.partitions back"},
+	} {
+		o := targettest.Observe(3, 16, 3)
+		o.Namespace, o.Object, o.Blocked = "shop", test.object, []string{test.blocked}
+		require.Equal(t, test.want, Examine(o, test.program)[0].Advice)
+	}
+}
+
+func TestMoreCopiesNeedMoreNodes(t *testing.T) {
+	require.Equal(t, "add 2 nodes first, each with kvctl addnode; then kvctl setcopies 3", Examine(targettest.Observe(1, 1, 1), "kvctl ")[0].Advice)
+	require.Equal(t, "kvctl setcopies 3", Examine(targettest.Observe(3, 1, 1), "kvctl ")[0].Advice)
+}

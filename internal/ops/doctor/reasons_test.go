@@ -1,0 +1,47 @@
+package doctor
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// fine are the reasons of conditions that are as they should be, or on their way there.
+var fine = []string{
+	"AllPartitionsAvailable", "AsExpected", "Balanced", "Complete", "Moving", "PodsStarting", "ReplacingVolume",
+	"ResizingVolumes", "Restarting", "Restorable", "Running", "ScalingIn", "ScalingOut", "Splitting", "Stopping",
+}
+
+func TestThereIsAdviceForEveryReason(t *testing.T) {
+	known := 0
+	for _, file := range []string{"../../controller/conditions.go", "../../kv/coordinator/decision.go", "../../kv/cluster/backup.go"} {
+		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
+		require.NoError(t, err)
+		ast.Inspect(parsed, func(n ast.Node) bool {
+			spec, ok := n.(*ast.ValueSpec)
+			if !ok || len(spec.Values) != 1 {
+				return true
+			}
+			kind, _ := spec.Type.(*ast.Ident)
+			if !strings.HasPrefix(strings.ToLower(spec.Names[0].Name), "reason") && (kind == nil || kind.Name != "BackupReason") {
+				return true
+			}
+			if literal, ok := spec.Values[0].(*ast.BasicLit); ok && literal.Kind == token.STRING {
+				reason, err := strconv.Unquote(literal.Value)
+				require.NoError(t, err)
+				if !slices.Contains(fine, reason) {
+					require.Contains(t, advice, reason, "of %s", file)
+				}
+				known++
+			}
+			return true
+		})
+	}
+	require.Greater(t, known, 30, "reasons are still where this test looks for them")
+}

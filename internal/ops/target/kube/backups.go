@@ -1,0 +1,171 @@
+package kube
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/ops/target"
+)
+
+// backups are those of a KVCluster. The nodes tell of them; what changes them is asked of the
+// operator, by KVBackups: who may only look at the nodes may still be allowed to make one.
+type backups struct {
+	cluster.BackupAdmin // the nodes
+	cluster             *Cluster
+	pause               time.Duration
+}
+
+// Backups implements target.Target.
+func (k *Cluster) Backups() cluster.BackupAdmin {
+	return &backups{BackupAdmin: target.NodeBackups(k), cluster: k, pause: 500 * time.Millisecond}
+}
+
+// backupPatience is how long the operator may take to do what a KVBackup asks for.
+const backupPatience = time.Minute
+
+// StartBackup implements cluster.BackupAdmin.
+func (b *backups) StartBackup(ctx context.Context, r cluster.StartBackup) (*cluster.BackupProgress, error) {
+	name := cmp.Or(r.Name, time.Now().UTC().Format("2006-01-02-150405"))
+	wish := objects.Backup(&v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: b.cluster.key.Namespace, Name: b.cluster.key.Name}}, name)
+	err := b.cluster.client.Create(ctx, wish)
+	switch {
+	case apierrors.IsAlreadyExists(err):
+		return nil, fmt.Errorf("%w: there is a backup %s already, or it is being made (KVBackup %s): choose another name", target.ErrRefused, name, wish.Name)
+	case apierrors.IsInvalid(err), apierrors.IsForbidden(err), meta.IsNoMatchError(err):
+		return nil, fmt.Errorf("%w: %w", target.ErrRefused, err)
+	case err != nil:
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, backupPatience)
+	defer cancel()
+	for {
+		if s, err := b.BackupsStatus(ctx); err == nil {
+			if p := s.Running; p != nil && p.Name == name {
+				return p, nil
+			}
+			if slices.ContainsFunc(s.Backups, func(one cluster.Backup) bool { return one.Name == name && !one.Incomplete }) {
+				return &cluster.BackupProgress{Name: name}, nil
+			}
+		}
+		if err := b.refusal(ctx, wish); err != nil {
+			return nil, errors.Join(err, client.IgnoreNotFound(b.cluster.client.Delete(ctx, wish))) // or it would be made some day
+		}
+		select {
+		case <-ctx.Done():
+			return nil, fmt.Errorf("the operator has not begun it yet: KVBackup %s stays, and it is made when the operator is back", wish.Name)
+		case <-time.After(b.pause):
+		}
+	}
+}
+
+// refusal returns why a backup cannot be made; nil if it may still be.
+func (b *backups) refusal(ctx context.Context, wish *v1alpha1.KVBackup) error {
+	if err := b.cluster.client.Get(ctx, client.ObjectKeyFromObject(wish), wish); err != nil {
+		return nil // the next look may tell
+	}
+	ready := meta.FindStatusCondition(wish.Status.Conditions, v1alpha1.ConditionReady)
+	if ready == nil || ready.Status != metav1.ConditionFalse || slices.Contains([]string{"Running", "Waiting", "NotObserved"}, ready.Reason) {
+		return nil
+	}
+	return &cluster.BackupProblem{Reason: cluster.BackupReason(ready.Reason), Message: ready.Message}
+}
+
+// DeleteBackup implements cluster.BackupAdmin.
+func (b *backups) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error {
+	one, err := b.object(ctx, r.Name)
+	if err != nil {
+		return err
+	}
+	force := map[string]string{objects.AnnotationDeleteBackup: "true"}
+	if err := b.cluster.merge(ctx, one, map[string]any{"metadata": map[string]any{"annotations": force}}); err != nil {
+		return err
+	}
+	if err := b.cluster.client.Delete(ctx, one); client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("%w: %w", target.ErrRefused, err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, backupPatience)
+	defer cancel()
+	for {
+		if err := b.cluster.client.Get(ctx, client.ObjectKeyFromObject(one), one); apierrors.IsNotFound(err) {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("the operator has not deleted it yet, and does when it can: KVBackup %s says what it waits for", one.Name)
+		case <-time.After(b.pause):
+		}
+	}
+}
+
+// VerifyBackup implements cluster.BackupAdmin.
+func (b *backups) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (*cluster.BackupProgress, error) {
+	name := r.Name
+	if name == "latest" {
+		s, err := b.BackupsStatus(ctx)
+		if err != nil {
+			return nil, err
+		}
+		newest := target.Newest(s)
+		if newest == nil {
+			return nil, &cluster.BackupProblem{Reason: cluster.BackupNotFound, Message: "there is no whole backup yet"}
+		}
+		name = newest.Name
+	}
+	one, err := b.object(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	began := time.Now()
+	err = b.cluster.merge(ctx, one, map[string]any{"metadata": map[string]any{"annotations": map[string]string{annotationVerify: "true"}}})
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, backupPatience)
+	defer cancel()
+	for {
+		err := b.cluster.client.Get(ctx, client.ObjectKeyFromObject(one), one)
+		answer, waits := one.Annotations[annotationVerify]
+		if why, refused := strings.CutPrefix(answer, "refused: "); refused {
+			return nil, fmt.Errorf("%w: %s", target.ErrRefused, why)
+		}
+		if err == nil && !waits {
+			return &cluster.BackupProgress{Name: name, Verifying: true, Started: cluster.MillisOf(began)}, nil
+		}
+		select {
+		case <-ctx.Done():
+			return nil, fmt.Errorf("the operator has not begun to read backup %s back, and does when it can", name)
+		case <-time.After(b.pause):
+		}
+	}
+}
+
+// annotationVerify on a KVBackup has the backup read back. The operator takes it away when that
+// has begun, or writes there why it will not.
+const annotationVerify = "ringkv.dev/verify"
+
+// object returns the KVBackup of a backup.
+func (b *backups) object(ctx context.Context, name string) (*v1alpha1.KVBackup, error) {
+	var all v1alpha1.KVBackupList
+	if err := b.cluster.client.List(ctx, &all, client.InNamespace(b.cluster.key.Namespace)); err != nil {
+		return nil, fmt.Errorf("%w: list the KVBackups: %w", target.ErrRefused, err)
+	}
+	for i := range all.Items {
+		if one := &all.Items[i]; one.Spec.Cluster == b.cluster.key.Name && cmp.Or(one.Spec.Backup, one.Name) == name {
+			return one, nil
+		}
+	}
+	return nil, &cluster.BackupProblem{Reason: cluster.BackupNotFound, Message: fmt.Sprintf("there is no KVBackup of backup %s: the operator makes one when it has seen it", name)}
+}

@@ -1,0 +1,125 @@
+package kube
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/ops/target"
+)
+
+var _ target.Keeper = (*Cluster)(nil)
+
+// annotationReplaceVolume on a pod asks the operator for an empty volume. The operator
+// waits for proof that all other copies are whole, and the annotation ends with the pod.
+const annotationReplaceVolume = "ringkv.dev/replace-volume"
+
+// ReplaceVolume implements target.Keeper.
+func (k *Cluster) ReplaceVolume(ctx context.Context, node string) error {
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: k.key.Namespace, Name: node}}
+	err := k.merge(ctx, pod, map[string]any{"metadata": map[string]any{"annotations": map[string]string{annotationReplaceVolume: "true"}}})
+	if apierrors.IsNotFound(err) {
+		return fmt.Errorf("%w: there is no pod %s right now: try again when Kubernetes has made it", target.ErrRefused, node)
+	}
+	return err
+}
+
+// SetStopped implements target.Keeper: spec.stopped.
+func (k *Cluster) SetStopped(ctx context.Context, stopped bool) error {
+	kvc := &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: k.key.Namespace, Name: k.key.Name}}
+	err := k.merge(ctx, kvc, map[string]any{"spec": map[string]any{"stopped": stopped}})
+	if err == nil && kvc.Spec.Stopped != stopped {
+		// The API server drops fields that its definition does not have.
+		err = fmt.Errorf("%w: the definition of KVCluster in this Kubernetes cluster is older than spec.stopped: bring it up to date, and the operator", target.ErrRefused)
+	}
+	return err
+}
+
+// merge makes a merge patch. What the API server refuses is ErrRefused.
+func (k *Cluster) merge(ctx context.Context, o client.Object, change map[string]any) error {
+	patch, err := json.Marshal(change)
+	if err != nil {
+		return err
+	}
+	err = k.client.Patch(ctx, o, client.RawPatch(types.MergePatchType, patch))
+	if apierrors.IsInvalid(err) || apierrors.IsForbidden(err) {
+		return fmt.Errorf("%w: %w", target.ErrRefused, err)
+	}
+	return err
+}
+
+// CloseMachine implements target.Keeper, as kubectl cordon does.
+func (k *Cluster) CloseMachine(ctx context.Context, machine string) error {
+	var all corev1.NodeList
+	if err := k.client.List(ctx, &all); err != nil {
+		return fmt.Errorf("%w: list the machines: %w", target.ErrRefused, err)
+	}
+	var names, others []string
+	for i := range all.Items {
+		m := &all.Items[i]
+		names = append(names, m.Name)
+		if m.Name != machine && takesPods(m) {
+			others = append(others, m.Name)
+		}
+	}
+	switch {
+	case !slices.Contains(names, machine):
+		return fmt.Errorf("%w: there is no machine %s: there are %s", target.ErrRefused, machine, strings.Join(names, ", "))
+	case len(others) == 0:
+		return fmt.Errorf("%w: no other machine takes pods now: uncordon or add one first", target.ErrRefused)
+	}
+	return k.merge(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: machine}}, map[string]any{"spec": map[string]any{"unschedulable": true}})
+}
+
+// takesPods tells whether pods can be started on the machine. Of its taints only that
+// of control planes counts: the KVCluster may tolerate others.
+func takesPods(m *corev1.Node) bool {
+	return !m.Spec.Unschedulable &&
+		!slices.ContainsFunc(m.Spec.Taints, func(t corev1.Taint) bool { return t.Key == "node-role.kubernetes.io/control-plane" }) &&
+		slices.ContainsFunc(m.Status.Conditions, func(c corev1.NodeCondition) bool {
+			return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
+		})
+}
+
+// Evict implements target.Keeper.
+func (k *Cluster) Evict(ctx context.Context, node string) error {
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: k.key.Namespace, Name: node}}
+	err := k.client.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{ObjectMeta: pod.ObjectMeta})
+	switch {
+	case apierrors.IsNotFound(err):
+		return nil // it has left
+	case apierrors.IsTooManyRequests(err):
+		return fmt.Errorf("%w: %w", target.ErrNotNow, err)
+	case apierrors.IsForbidden(err):
+		return fmt.Errorf("%w: %w", target.ErrRefused, err)
+	}
+	return err
+}
+
+// Everywhere implements target.Keeper.
+func (k *Cluster) Everywhere(ctx context.Context) ([]target.Keeper, error) {
+	var all v1alpha1.KVClusterList
+	if err := k.client.List(ctx, &all); err != nil {
+		return nil, fmt.Errorf("%w: list the KVClusters of all namespaces: %w", target.ErrRefused, err)
+	}
+	var out []target.Keeper
+	for i := range all.Items {
+		key := client.ObjectKeyFromObject(&all.Items[i])
+		if key == k.key {
+			out = append(out, k)
+			continue
+		}
+		out = append(out, newCluster(k.client, k.forward, key))
+	}
+	return out, nil
+}

@@ -1,0 +1,133 @@
+package kube
+
+import (
+	"crypto/tls"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/kv/rpc"
+	"github.com/ringkv/ringkv/internal/ops/target/targettest"
+	"github.com/ringkv/ringkv/internal/pki"
+	"github.com/ringkv/ringkv/internal/respclient"
+)
+
+func secretWith(name string, data map[string]string) *corev1.Secret {
+	s := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name}, Data: map[string][]byte{}}
+	for key, value := range data {
+		s.Data[key] = []byte(value)
+	}
+	return s
+}
+
+func TestThePasswordIsWhereTheKVClusterSays(t *testing.T) {
+	checkout := &v1alpha1.KVUser{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "checkout"}, Spec: v1alpha1.KVUserSpec{Cluster: "demo"}}
+	seen := targettest.Observe(3, 16, 3)
+	kvc, record := demo(seen)
+	k, c, _ := open(t, seen, "demo", kvc, record, checkout,
+		secretWith("demo-access", map[string]string{"username": "default", "password": "first\n", "uri": "redis://default:first@demo.shop.svc:6379"}),
+		secretWith("own", map[string]string{"password": "own"}), secretWith("checkout-kv", map[string]string{"password": "c"}))
+	ctx := t.Context()
+	access := func(spec *v1alpha1.AccessSpec) {
+		kvc, err := k.get(ctx)
+		require.NoError(t, err)
+		kvc.Spec.Access = spec
+		require.NoError(t, c.Update(ctx, kvc))
+	}
+	for _, test := range []struct {
+		spec *v1alpha1.AccessSpec
+		want respclient.Login
+	}{
+		{nil, respclient.Login{}},
+		{&v1alpha1.AccessSpec{SecretName: "none"}, respclient.Login{}},
+		{&v1alpha1.AccessSpec{SecretName: "own"}, respclient.Login{Password: "own"}},
+		{&v1alpha1.AccessSpec{}, respclient.Login{User: "default", Password: "first"}},
+	} {
+		access(test.spec)
+		l, err := k.Login(ctx)
+		require.NoError(t, err)
+		require.True(t, test.want == l, "%+v", test.spec)
+	}
+
+	where, err := k.Rotate(ctx, "default", "second")
+	require.NoError(t, err)
+	require.Equal(t, "Secret demo-access", where)
+	var s corev1.Secret
+	require.NoError(t, c.Get(ctx, client.ObjectKey{Namespace: "shop", Name: "demo-access"}, &s))
+	require.Equal(t, "second", string(s.Data["password"]))
+	require.Equal(t, "first\n", string(s.Data["previousPassword"]))
+	require.Equal(t, "redis://default:second@demo.shop.svc:6379", string(s.Data["uri"]))
+	_, err = k.Rotate(ctx, "default", "third")
+	require.ErrorContains(t, err, "--finish", "the first one may still be in use")
+	_, err = k.Rotate(ctx, "default", "")
+	require.NoError(t, err)
+	require.NoError(t, c.Get(ctx, client.ObjectKey{Namespace: "shop", Name: "demo-access"}, &s))
+	require.NotContains(t, s.Data, "previousPassword")
+	require.Equal(t, "second", string(s.Data["password"]))
+
+	where, err = k.Rotate(ctx, "checkout", "x")
+	require.NoError(t, err)
+	require.Equal(t, "Secret checkout-kv", where)
+	where, err = k.Rotate(ctx, "by-hand", "x")
+	require.NoError(t, err)
+	require.Empty(t, where)
+}
+
+// TestNodesThatAskForACertificateAreShownTheViewers: through a forwarded port, whose address is
+// not that of the node.
+func TestNodesThatAskForACertificateAreShownTheViewers(t *testing.T) {
+	name, now := pki.Name{Cluster: "demo", Namespace: "shop"}, time.Now()
+	authority, err := pki.NewAuthority("demo", now)
+	require.NoError(t, err)
+	ca, _, err := authority.PEM()
+	require.NoError(t, err)
+	issue := func(role pki.Role) (cert, key []byte) {
+		cert, key, err := authority.Issue(role, name, time.Hour, now)
+		require.NoError(t, err)
+		return cert, key
+	}
+	seen := targettest.Observe(1, 16, 1)
+	cert, key := issue(pki.RoleViewer)
+	viewer := secretWith(objects.ViewerSecretName("demo"), map[string]string{"tls.crt": string(cert), "tls.key": string(key), "ca.crt": string(ca)})
+	kvc, record := demo(seen)
+	k, c, pods := open(t, seen, "demo", kvc, record, viewer)
+	cert, key = issue(pki.RoleNode)
+	node0, err := pki.ReadIdentity(cert, key, ca)
+	require.NoError(t, err)
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		role, ok := pki.RoleOf(r.TLS, name)
+		require.True(t, ok && role == pki.RoleViewer)
+		rpc.NewHandler(node{status: seen.Nodes[0].Status}).ServeHTTP(w, r)
+	}))
+	server.Listener = tls.NewListener(server.Listener, pki.ServerConfig(node0))
+	server.Start()
+	t.Cleanup(server.Close)
+	server.URL = "http://" + server.Listener.Addr().String()
+	pods.servers["demo-0"] = server
+
+	o, err := k.Observe(t.Context())
+	require.NoError(t, err)
+	require.False(t, o.Nodes[0].Up(), "the KVCluster does not speak of certificates")
+	kvc, err = k.get(t.Context())
+	require.NoError(t, err)
+	kvc.Status.PeerTLS.Mode = v1alpha1.PeerTLSRequired
+	require.NoError(t, c.Status().Update(t.Context(), kvc))
+	o, err = k.Observe(t.Context())
+	require.NoError(t, err)
+	require.NoError(t, o.Nodes[0].Err)
+	require.True(t, o.Nodes[0].Up())
+
+	require.NoError(t, c.Delete(t.Context(), viewer))
+	k.identified = time.Time{}
+	o, err = k.Observe(t.Context())
+	require.NoError(t, err)
+	require.ErrorContains(t, o.Nodes[0].Err, "Secret demo-viewer")
+}

@@ -1,0 +1,209 @@
+package kube
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/ops/target"
+)
+
+// Observe implements target.Target.
+func (k *Cluster) Observe(ctx context.Context) (*target.Observation, error) {
+	return target.Steady(ctx, k.look, target.Electing)
+}
+
+func (k *Cluster) look(ctx context.Context) (*target.Observation, error) {
+	kvc, err := k.get(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var pods corev1.PodList
+	if err := k.client.List(ctx, &pods, client.InNamespace(k.key.Namespace), client.MatchingLabelsSelector{Selector: objects.Selector(k.key.Name)}); err != nil {
+		return nil, unreachable("list the pods of %s: %w", k, err)
+	}
+	o := describe(kvc)
+	o.Name, o.At = k.String(), time.Now()
+	o.Namespace, o.Object = k.key.Namespace, "kvcluster/"+k.key.Name
+	o.Nodes = nodesOf(kvc, pods.Items)
+	k.operator.judge(ctx, kvc, o)
+	if slices.ContainsFunc(o.Nodes, func(n target.Node) bool { return n.Err != nil }) && !o.Stopped {
+		k.explainVolumes(ctx, o)
+	}
+	if err := k.identify(ctx, kvc); err != nil {
+		for i := range o.Nodes {
+			o.Nodes[i].Err = cmp.Or(o.Nodes[i].Err, err)
+		}
+	}
+	k.ask(ctx, o)
+	for i := range o.Nodes {
+		if n := &o.Nodes[i]; n.Err != nil && n.NotReady == stopping {
+			n.Err = errors.New(stopping) // that says more than how the question failed
+		}
+	}
+
+	var cm corev1.ConfigMap
+	if o.RecordErr = k.client.Get(ctx, types.NamespacedName{Namespace: k.key.Namespace, Name: objects.RecordName(k.key.Name)}, &cm); o.RecordErr == nil {
+		o.Record, o.RecordErr = objects.ReadRecord(&cm)
+	} else if kvc.Status.ClusterID == "" {
+		o.RecordErr = nil // there is none yet
+	}
+	return o, nil
+}
+
+// ask asks those nodes whose pods run.
+func (k *Cluster) ask(ctx context.Context, o *target.Observation) {
+	excuses := map[string]error{}
+	for i := range o.Nodes {
+		excuses[o.Nodes[i].Name] = o.Nodes[i].Err
+	}
+	k.asker.Ask(ctx, o.Nodes, func(ctx context.Context, node string) (string, error) {
+		if err := excuses[node]; err != nil {
+			return "", err
+		}
+		return k.Address(ctx, node, target.Peer)
+	})
+}
+
+// reasonStopped is why a cluster is not available that should not be: no obstacle.
+const reasonStopped = "Stopped"
+
+// describe is what the operator says.
+func describe(kvc *v1alpha1.KVCluster) *target.Observation {
+	s := &kvc.Status
+	is := func(condition string) bool { return meta.IsStatusConditionTrue(s.Conditions, condition) }
+	nodes, copies := int(cmp.Or(kvc.Spec.Nodes, 3)), int(cmp.Or(kvc.Spec.ReplicationFactor, coordinator.DefaultReplicationFactor))
+	o := &target.Observation{
+		Stopped: kvc.Spec.Stopped,
+		Wanted: target.Wanted{
+			Nodes: nodes, ReplicationFactor: copies,
+			Partitions:   cmp.Or(int(kvc.Spec.Partitions), coordinator.EvenPartitions(nodes, copies)),
+			VirtualNodes: int(cmp.Or(kvc.Spec.VirtualNodes, coordinator.DefaultVirtualNodes)),
+		},
+		Available: is(v1alpha1.ConditionAvailable),
+		Progress: target.Progress{
+			MovesDone: int(s.Rebalance.MovesDone), MovesTotal: int(s.Rebalance.MovesTotal),
+			BytesDone: uint64(s.Rebalance.BytesDone), BytesTotal: uint64(s.Rebalance.BytesTotal),
+		},
+	}
+	o.IgnoresEarlierBackups = kvc.Annotations[objects.AnnotationIgnoreEarlierBackups] == "true"
+	current := s.ObservedGeneration == kvc.Generation
+	o.Settled = current && is(v1alpha1.ConditionRebalanced) && !is(v1alpha1.ConditionProgressing) && s.Nodes == kvc.Spec.Nodes
+	if s.Rebalance.ETA != nil {
+		o.Progress.ETA = max(time.Until(s.Rebalance.ETA.Time), 0)
+	}
+	if s.Rebalance.Reason != "" {
+		o.Notes = append(o.Notes, s.Rebalance.Reason)
+	}
+	if c := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionProgressing); c != nil && c.Status == metav1.ConditionTrue {
+		o.Notes = append(o.Notes, c.Message)
+	}
+	if s.Rebalance.Blocked != "" {
+		o.Blocked = append(o.Blocked, s.Rebalance.Blocked) // with its reason in front
+	}
+	for _, c := range s.Conditions {
+		bad := c.Type == v1alpha1.ConditionDegraded && c.Status == metav1.ConditionTrue ||
+			c.Type == v1alpha1.ConditionAvailable && c.Status == metav1.ConditionFalse
+		if text := c.Reason + ": " + c.Message; bad && c.Reason != reasonStopped && !slices.Contains(o.Blocked, text) {
+			o.Blocked = append(o.Blocked, text)
+		}
+	}
+	return o
+}
+
+// nodesOf are the pods that are wanted, that there are, and that are members still.
+func nodesOf(kvc *v1alpha1.KVCluster, pods []corev1.Pod) []target.Node {
+	wanted := int(cmp.Or(kvc.Spec.Nodes, 3))
+	n := wanted
+	byOrdinal := map[int]*corev1.Pod{}
+	for i := range pods {
+		if ordinal, ok := objects.Ordinal(kvc.Name, pods[i].Name); ok {
+			byOrdinal[ordinal] = &pods[i]
+			n = max(n, ordinal+1)
+		}
+	}
+	zones := map[string]string{}
+	for _, m := range kvc.Status.Members {
+		if ordinal, ok := objects.Ordinal(kvc.Name, m.Name); ok && m.State != v1alpha1.MemberLost {
+			zones[m.Name] = m.Zone
+			n = max(n, ordinal+1)
+		}
+	}
+	nodes := make([]target.Node, n)
+	for i := range nodes {
+		name := objects.PodName(kvc.Name, i)
+		host := objects.PodHost(kvc.Namespace, kvc.Name, name)
+		nodes[i] = target.Node{
+			Name: name, Zone: zones[name], Leaving: i >= wanted, Asked: time.Now(),
+			Addresses: map[target.Port]string{
+				target.RESP: fmt.Sprintf("%s:%d", host, objects.PortRESP), target.Peer: fmt.Sprintf("%s:%d", host, objects.PortPeer),
+				target.HTTP: fmt.Sprintf("%s:%d", host, objects.PortHTTP), target.Metrics: fmt.Sprintf("%s:%d", host, objects.PortMetrics),
+				target.ClusterRESP: fmt.Sprintf("%s:%d", host, objects.PortCluster),
+			},
+		}
+		describePod(&nodes[i], byOrdinal[i])
+	}
+	return nodes
+}
+
+// stopping is why a node cannot serve whose pod was deleted.
+const stopping = "its pod is stopping"
+
+// describePod fills in what Kubernetes knows. Err is why the node need not be asked.
+func describePod(n *target.Node, pod *corev1.Pod) {
+	if pod == nil {
+		n.Err = fmt.Errorf("there is no pod %s", n.Name)
+		return
+	}
+	n.Life, n.Machine = string(pod.UID), pod.Spec.NodeName
+	for _, c := range pod.Status.ContainerStatuses {
+		if c.Name != objects.ContainerName {
+			continue
+		}
+		n.Restarts = int(c.RestartCount)
+		if end := c.LastTerminationState.Terminated; end != nil {
+			n.LastExit = fmt.Sprintf("%s, exit code %d", end.Reason, end.ExitCode)
+		}
+		if waiting := c.State.Waiting; waiting != nil {
+			n.Err = fmt.Errorf("its container does not run: %s", joined(waiting.Reason, waiting.Message))
+			return
+		}
+	}
+	if pod.Status.Phase != corev1.PodRunning {
+		n.Err = fmt.Errorf("its pod is %s", pod.Status.Phase)
+		for _, c := range pod.Status.Conditions {
+			if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
+				n.Err = fmt.Errorf("its pod is %s: %s", pod.Status.Phase, joined(c.Reason, c.Message))
+			}
+		}
+		return
+	}
+	if pod.DeletionTimestamp != nil {
+		n.NotReady = stopping
+		return
+	}
+	for _, c := range pod.Status.Conditions {
+		if c.Type == corev1.PodReady && c.Status != corev1.ConditionTrue {
+			n.NotReady = "its pod is not ready: " + joined(c.Reason, c.Message)
+		}
+	}
+}
+
+func joined(reason, message string) string {
+	if message == "" {
+		return reason
+	}
+	return reason + ": " + message
+}

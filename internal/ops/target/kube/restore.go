@@ -1,0 +1,109 @@
+package kube
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/ops/target"
+)
+
+var _ target.Restorer = (*Cluster)(nil)
+
+// Manifest implements target.Restorer.
+func (k *Cluster) Manifest(ctx context.Context, r target.Restore) (any, error) {
+	kvc := &v1alpha1.KVCluster{
+		TypeMeta:   metav1.TypeMeta{APIVersion: v1alpha1.GroupVersion.String(), Kind: "KVCluster"},
+		ObjectMeta: metav1.ObjectMeta{Namespace: k.key.Namespace, Name: k.key.Name},
+		Spec:       v1alpha1.KVClusterSpec{Access: &v1alpha1.AccessSpec{}},
+	}
+	if r.Like != "" {
+		var other v1alpha1.KVCluster
+		err := k.client.Get(ctx, types.NamespacedName{Namespace: k.key.Namespace, Name: r.Like}, &other)
+		if err != nil {
+			return nil, fmt.Errorf("%w: read KVCluster %s/%s, which the new one is to be like: %w", target.ErrRefused, k.key.Namespace, r.Like, err)
+		}
+		kvc.Spec = other.Spec
+		kvc.Spec.Stopped = false
+	} else {
+		given := map[string]bool{
+			objects.SettingNodes: r.Nodes != 0, objects.SettingStorage: r.Storage != "", objects.SettingBackup: !ptr.Deref(r.MakeBackups, true),
+		}
+		names := slices.DeleteFunc(objects.RestorableSettings(), func(name string) bool { return given[name] })
+		kvc.Annotations = map[string]string{objects.AnnotationRestoreSettings: strings.Join(names, ",")}
+	}
+	place := v1alpha1.BackupPlace{URL: r.Place.URL, Endpoint: r.Place.Endpoint, Region: r.Place.Region, SecretName: r.Secret, VolumeClaimName: r.Claim}
+	kvc.Spec.Restore = &v1alpha1.RestoreSpec{BackupPlace: place, Cluster: r.Cluster, Backup: r.Backup}
+	if !ptr.Deref(r.MakeBackups, false) {
+		kvc.Spec.Backup = nil // a trial must not add backups to the original's location
+	} else if kvc.Spec.Backup == nil {
+		kvc.Spec.Backup = &v1alpha1.BackupSpec{BackupPlace: place, Encryption: v1alpha1.BackupEncryptionSpec{KMSKey: r.Place.KMSKey}}
+	}
+	if r.At != 0 {
+		at := metav1.NewTime(time.UnixMilli(int64(r.At)).UTC())
+		kvc.Spec.Restore.Time = &at
+	}
+	if r.ShiftExpiry {
+		kvc.Spec.Restore.Expiry = v1alpha1.ExpiryShift
+	}
+	if r.Nodes != 0 {
+		kvc.Spec.Nodes = int32(r.Nodes)
+		if copies := kvc.Spec.ReplicationFactor; copies > kvc.Spec.Nodes || copies == 0 && r.Nodes < 3 {
+			kvc.Spec.ReplicationFactor = kvc.Spec.Nodes
+		}
+	}
+	if r.Storage != "" {
+		size, err := resource.ParseQuantity(r.Storage)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %q is no size of a volume: write 20Gi", target.ErrRefused, r.Storage)
+		}
+		kvc.Spec.Storage.Size = size
+	}
+	return kvc, nil
+}
+
+// Make implements target.Restorer.
+func (k *Cluster) Make(ctx context.Context, manifest any) error {
+	err := k.client.Create(ctx, manifest.(client.Object))
+	switch {
+	case apierrors.IsAlreadyExists(err):
+		return fmt.Errorf("%w: there is %s already, and a backup is restored into a new one: choose another name", target.ErrRefused, k)
+	case apierrors.IsNotFound(err):
+		return fmt.Errorf("%w: make namespace %s first, and the Secret with the credentials in it: %w", target.ErrRefused, k.key.Namespace, err)
+	case apierrors.IsInvalid(err), apierrors.IsForbidden(err):
+		return fmt.Errorf("%w: %w", target.ErrRefused, err)
+	}
+	return err
+}
+
+// Restored implements target.Restorer.
+func (k *Cluster) Restored(ctx context.Context) (*target.Restored, error) {
+	kvc, err := k.get(ctx)
+	if err != nil {
+		return nil, err
+	}
+	status := ptr.Deref(kvc.Status.Restore, v1alpha1.RestoreStatus{})
+	out := &target.Restored{
+		Backup: status.Backup, Cluster: status.Cluster, ChangedSettings: status.ChangedSettings, MakesBackups: kvc.Spec.Backup != nil,
+	}
+	for _, c := range status.Candidates {
+		source := cluster.BackupSource{
+			ClusterID: c.ClusterID, Identity: cluster.Identity{Name: c.Name}, RestoredFrom: c.RestoredFrom,
+			Newest: cluster.Backup{Keys: uint64(c.Keys), Taken: cluster.MillisOf(ptr.Deref(c.RestorableUntil, metav1.Time{}).Time)},
+		}
+		out.Candidates = append(out.Candidates, source.String())
+	}
+	return out, nil
+}

@@ -1,0 +1,123 @@
+package kube
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/selection"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/ops/target"
+)
+
+// Volumes implements target.Keeper. Machines and persistent volumes belong to no
+// namespace: without the right to read them, claims and classes are all that is known.
+func (k *Cluster) Volumes(ctx context.Context, o *target.Observation) error {
+	var claims corev1.PersistentVolumeClaimList
+	err := k.client.List(ctx, &claims, client.InNamespace(k.key.Namespace), client.MatchingLabelsSelector{Selector: objects.Selector(k.key.Name)})
+	if err != nil {
+		return fmt.Errorf("list the volume claims of %s: %w", k, err)
+	}
+	var machines corev1.NodeList
+	if err := k.client.List(ctx, &machines); err != nil && !apierrors.IsForbidden(err) {
+		return fmt.Errorf("list the machines: %w", err)
+	}
+	for i := range claims.Items {
+		claim := &claims.Items[i]
+		ordinal, ok := objects.ClaimOrdinal(k.key.Name, claim.Name)
+		n := o.Node(objects.PodName(k.key.Name, ordinal))
+		if !ok || n == nil {
+			continue
+		}
+		n.Volume = &target.Volume{Claim: claim.Name, Class: ptr.Deref(claim.Spec.StorageClassName, "")}
+		if n.Volume.Waits = claim.Spec.VolumeName == ""; n.Volume.Waits {
+			continue
+		}
+		pv := &corev1.PersistentVolume{}
+		if err := k.client.Get(ctx, client.ObjectKey{Name: claim.Spec.VolumeName}, pv); err != nil {
+			if apierrors.IsForbidden(err) || apierrors.IsNotFound(err) {
+				continue
+			}
+			return fmt.Errorf("read the volume of %s: %w", claim.Name, err)
+		}
+		if m := tiedTo(pv, machines.Items); m != nil {
+			n.Volume.Machine, n.Volume.Closed = m.Name, m.Spec.Unschedulable
+		}
+	}
+	return nil
+}
+
+// tiedTo returns the machine that the volume cannot leave, or nil.
+func tiedTo(pv *corev1.PersistentVolume, machines []corev1.Node) *corev1.Node {
+	if pv.Spec.NodeAffinity == nil || pv.Spec.NodeAffinity.Required == nil {
+		return nil
+	}
+	var only *corev1.Node
+	for i := range machines {
+		m := &machines[i]
+		if !slices.ContainsFunc(pv.Spec.NodeAffinity.Required.NodeSelectorTerms, func(t corev1.NodeSelectorTerm) bool { return fits(t, m) }) {
+			continue
+		}
+		if only != nil {
+			return nil // it has a choice
+		}
+		only = m
+	}
+	return only
+}
+
+// fits tells whether a machine has all that the term asks for.
+func fits(term corev1.NodeSelectorTerm, m *corev1.Node) bool {
+	meets := func(wants []corev1.NodeSelectorRequirement, has labels.Set) bool {
+		for _, w := range wants {
+			// The operators are those of labels, written in capitals there.
+			r, err := labels.NewRequirement(w.Key, operators[w.Operator], w.Values)
+			if err != nil || !r.Matches(has) {
+				return false
+			}
+		}
+		return true
+	}
+	return meets(term.MatchExpressions, m.Labels) && meets(term.MatchFields, labels.Set{"metadata.name": m.Name})
+}
+
+var operators = map[corev1.NodeSelectorOperator]selection.Operator{
+	corev1.NodeSelectorOpIn: selection.In, corev1.NodeSelectorOpNotIn: selection.NotIn,
+	corev1.NodeSelectorOpExists: selection.Exists, corev1.NodeSelectorOpDoesNotExist: selection.DoesNotExist,
+	corev1.NodeSelectorOpGt: selection.GreaterThan, corev1.NodeSelectorOpLt: selection.LessThan,
+}
+
+// explainVolumes says of nodes that do not run for want of their volume which claim
+// and class that is. What cannot be read is left out: it is an explanation only.
+func (k *Cluster) explainVolumes(ctx context.Context, o *target.Observation) {
+	if k.Volumes(ctx, o) != nil {
+		return
+	}
+	for i := range o.Nodes {
+		n := &o.Nodes[i]
+		// The scheduler's words for all troubles with volumes have this one in them.
+		if n.Err == nil || n.Volume == nil || !strings.Contains(strings.ToLower(n.Err.Error()), "persistentvolume") {
+			continue
+		}
+		switch class := n.Volume.Class; {
+		case n.Volume.Machine != "" && n.Volume.Closed:
+			n.Err = fmt.Errorf("its volume (claim %s) is on machine %s, which takes no pods (cordoned)", n.Volume.Claim, n.Volume.Machine)
+		case n.Volume.Machine != "":
+			n.Err = fmt.Errorf("its volume (claim %s) is on machine %s, and it cannot run there: %w", n.Volume.Claim, n.Volume.Machine, n.Err)
+		case class == "":
+			n.Err = fmt.Errorf("its volume claim %s waits: it has no storage class, and Kubernetes no default one", n.Volume.Claim)
+		case apierrors.IsNotFound(k.client.Get(ctx, client.ObjectKey{Name: class}, &storagev1.StorageClass{})):
+			n.Err = fmt.Errorf("its volume claim %s waits: there is no storage class %s", n.Volume.Claim, class)
+		default:
+			n.Err = fmt.Errorf("its volume claim %s waits for a volume of storage class %s: %w", n.Volume.Claim, class, n.Err)
+		}
+	}
+}
