@@ -10,9 +10,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/iotest"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/bucket"
@@ -88,6 +90,27 @@ func TestOnlyOneOfManyCreates(t *testing.T) {
 		}
 		require.Equal(t, 1, created)
 	})
+}
+
+func TestCreateIsRetriedAfterAConflict(t *testing.T) {
+	for rivalWins, want := range map[bool]error{false: nil, true: bucket.ErrExists} {
+		s := buckettest.New(t)
+		b := s.Open(t)
+		var conflicted atomic.Bool
+		s.Before = func(w http.ResponseWriter, r *http.Request) bool {
+			if r.Header.Get("If-None-Match") == "" || conflicted.Swap(true) {
+				return false
+			}
+			if rivalWins {
+				assert.NoError(t, b.Put(r.Context(), "one", strings.NewReader("rival")))
+			}
+			w.WriteHeader(http.StatusConflict)
+			_, _ = io.WriteString(w, "<Error><Code>ConditionalRequestConflict</Code></Error>")
+			return true
+		}
+		require.ErrorIs(t, b.Create(t.Context(), "one", []byte("mine")), want)
+		require.Equal(t, rivalWins, string(content(t, b, "one")) == "rival")
+	}
 }
 
 func TestObjectsAreListedByName(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
@@ -21,6 +22,8 @@ const (
 	smallObject = 4 << 20
 	// How often a request is tried, with pauses that grow to a second.
 	tries = 5
+	// The pause after a conflict between conditional writes is this, doubled for each attempt.
+	conflictPause = 25 * time.Millisecond
 )
 
 // s3 is a bucket of an S3-compatible store, or a folder in one.
@@ -131,7 +134,24 @@ func (s *s3) Create(ctx context.Context, name string, body []byte) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	// Some stores do not know the condition below, and replace what is there.
+	// S3 answers 409 while another conditional write of the object is in progress. That write may yet fail, so only another attempt
+	// shows which one wins.
+	for attempt := 1; ; attempt++ {
+		err := s.create(ctx, name, body)
+		var response minio.ErrorResponse
+		if attempt == tries || !errors.As(err, &response) || response.Code != "ConditionalRequestConflict" {
+			return err
+		}
+		select {
+		case <-time.After(conflictPause << attempt):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+func (s *s3) create(ctx context.Context, name string, body []byte) error {
+	// Some stores ignore the condition below and overwrite the object.
 	if there, err := s.content(ctx, name); err == nil {
 		return s.compare(name, there, body)
 	} else if !errors.Is(err, ErrNotFound) {

@@ -3,12 +3,16 @@
 package buckettest
 
 import (
+	"bytes"
 	"context"
+	"encoding/hex"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -37,7 +41,7 @@ type Server struct {
 
 // New starts a server that ends with the test.
 func New(t testing.TB) *Server {
-	store := backend{s3mem.New()}
+	store := &backend{Backend: s3mem.New()}
 	require.NoError(t, store.CreateBucket(t.Context(), "backups"))
 	s := &Server{handler: gofakes3.New(store, gofakes3.WithV4Auth(map[string]string{AccessKeyID: SecretAccessKey})).Server()}
 	s.unsigned = gofakes3.New(store).Server()
@@ -58,10 +62,33 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // ServeUnsigned serves a request without checking its signature.
 func (s *Server) ServeUnsigned(w http.ResponseWriter, r *http.Request) { s.unsigned.ServeHTTP(w, r) }
 
-// backend takes an empty delimiter for none, as S3 does.
-type backend struct{ *s3mem.Backend }
+// backend corrects s3mem where it differs from S3.
+type backend struct {
+	*s3mem.Backend
+	writing sync.Mutex
+}
 
-func (b backend) ListBucket(ctx context.Context, name string, prefix *gofakes3.Prefix, page gofakes3.ListBucketPage) (*gofakes3.ObjectList, error) {
+// PutObject checks If-None-Match atomically with the write. The library checks it only beforehand.
+func (b *backend) PutObject(ctx context.Context, bucket, name string, meta map[string]string, body io.Reader, size int64,
+) (gofakes3.PutObjectResult, error) {
+	content, err := gofakes3.ReadAll(body, size) // a slow upload must not block the others
+	if err != nil {
+		return gofakes3.PutObjectResult{}, err
+	}
+	b.writing.Lock()
+	defer b.writing.Unlock()
+	exists, etag := false, ""
+	if object, err := b.HeadObject(ctx, bucket, name); err == nil {
+		exists, etag = true, hex.EncodeToString(object.Hash)
+	}
+	if err := gofakes3.CheckWriteConditions(ctx, exists, etag); err != nil {
+		return gofakes3.PutObjectResult{}, err
+	}
+	return b.Backend.PutObject(ctx, bucket, name, meta, bytes.NewReader(content), size)
+}
+
+// ListBucket treats an empty delimiter as none.
+func (b *backend) ListBucket(ctx context.Context, name string, prefix *gofakes3.Prefix, page gofakes3.ListBucketPage) (*gofakes3.ObjectList, error) {
 	prefix.HasDelimiter = prefix.Delimiter != ""
 	return b.Backend.ListBucket(ctx, name, prefix, page)
 }
