@@ -21,7 +21,7 @@ func (e *exam) backups() {
 		return
 	case s.Settings.Place.URL == "":
 		if e.reachable() { // it is more than a trial on this machine
-			e.note("https://github.com/ringkv/ringkv/blob/main/docs/operate/backup.md#switch-it-on",
+			e.note("https://github.com/ringkv/ringkv/blob/main/docs/operate/backup.md#enable-backups",
 				"there are no backups: copies do not help against a wrong command or a deleted namespace")
 		}
 		return
