@@ -1,4 +1,4 @@
-"""A URL shortener that keeps its links in ringkv: at REDIS_URL, or in the cluster of the tutorial."""
+"""A URL shortener that stores links in ringkv. REDIS_URL defaults to the tutorial's cluster."""
 
 import os
 import secrets
@@ -11,15 +11,15 @@ kv = redis.from_url(os.environ.get("REDIS_URL", "redis://127.0.0.1:7000"), decod
 
 class Shortener(BaseHTTPRequestHandler):
     def do_POST(self):
-        """The body is a URL; the answer is its short name."""
+        """Store the URL in the request body and return its short name."""
         url = self.rfile.read(int(self.headers["Content-Length"])).decode()
         name = secrets.token_urlsafe(4)
-        while not kv.set(f"link:{name}", url, nx=True):  # never overwrite somebody else's
+        while not kv.set(f"link:{name}", url, nx=True):  # the name is taken: pick another
             name = secrets.token_urlsafe(4)
         self.answer(201, name)
 
     def do_GET(self):
-        """/NAME leads to the URL, /NAME/clicks says how often it did."""
+        """/NAME redirects to the URL; /NAME/clicks returns the number of redirects."""
         name, _, what = self.path[1:].partition("/")
         if what == "clicks":
             return self.answer(200, kv.get(f"clicks:{name}") or "0")
