@@ -1,9 +1,9 @@
-// Command openapi is a plugin of protoc and buf that describes services as OpenAPI
-// 3.1: every method as the Connect protocol serves it over HTTP, a POST with JSON. The
-// comments of the proto file become the descriptions.
+// Command openapi is a protoc and buf plugin that generates an OpenAPI 3.1 document.
+// Each method is described as the Connect protocol serves it: an HTTP POST with a JSON body.
+// Comments in the proto file become descriptions.
 //
-// The parameter base=FILE names a document of OpenAPI (relative to the folder that the
-// plugin runs in) that the result is added to: what is not in the proto file.
+// The parameter base=FILE names an OpenAPI document, relative to the working directory,
+// that describes the routes outside the proto file. The generated paths are merged into it.
 package main
 
 import (
@@ -22,7 +22,7 @@ func main() {
 	var base string
 	protogen.Options{ParamFunc: func(name, value string) error {
 		if name != "base" {
-			return fmt.Errorf("unknown parameter %q: base is known", name)
+			return fmt.Errorf("unknown parameter %q: only base is supported", name)
 		}
 		base = value
 		return nil
@@ -51,7 +51,7 @@ func main() {
 // object is a JSON object; its keys are sorted when it is written.
 type object = map[string]any
 
-// document is the description that is being made.
+// document is the OpenAPI document being generated.
 type document struct{ root, paths, schemas object }
 
 func newDocument(base string) (*document, error) {
@@ -70,7 +70,7 @@ func newDocument(base string) (*document, error) {
 	return d, nil
 }
 
-// child returns the object under a key, which it makes if it is missing.
+// child returns the object under a key, creating it if necessary.
 func child(o object, key string) object {
 	c, ok := o[key].(object)
 	if !ok {
@@ -82,13 +82,13 @@ func child(o object, key string) object {
 
 func (d *document) add(f *protogen.File) {
 	d.schemas["connect.Error"] = object{
-		"type": "object", "description": "An error of the Connect protocol.",
+		"type": "object", "description": "A Connect protocol error.",
 		"properties": object{
-			"code":    object{"type": "string", "description": "Such as not_found or unavailable."},
+			"code":    object{"type": "string", "description": "The error code, such as not_found."},
 			"message": object{"type": "string"},
 			"details": object{"type": "array", "items": object{"type": "object", "properties": object{
-				"type":  object{"type": "string", "description": "The full name of the detail's message."},
-				"value": object{"type": "string", "description": "The detail in protobuf's binary form, as base64."},
+				"type":  object{"type": "string", "description": "The fully qualified name of the detail's message type."},
+				"value": object{"type": "string", "description": "The detail as base64-encoded binary protobuf."},
 				"debug": object{"description": "The detail as JSON."},
 			}}},
 		},
@@ -103,15 +103,15 @@ func (d *document) add(f *protogen.File) {
 	}
 }
 
-// operation describes a method. A stream's messages come with an envelope of five bytes
-// each, which is another media type.
+// operation describes a method. Streaming methods use a different media type, because
+// each message has a five-byte envelope.
 func (d *document) operation(s *protogen.Service, m *protogen.Method) object {
 	d.message(m.Input)
 	d.message(m.Output)
 	media, text := "application/json", comment(m.Comments)
 	if m.Desc.IsStreamingServer() {
 		media = "application/connect+json"
-		text += "\n\nThe answer is a stream: see https://connectrpc.com/docs/protocol#streaming-rpcs."
+		text += "\n\nThe response is a stream: see https://connectrpc.com/docs/protocol#streaming-rpcs."
 	}
 	body := func(schema string) object {
 		return object{media: object{"schema": reference(schema)}}
@@ -128,7 +128,7 @@ func (d *document) operation(s *protogen.Service, m *protogen.Method) object {
 	}
 }
 
-// message describes a message, and what it refers to, once.
+// message adds the schemas of a message and of the messages it references, unless they exist already.
 func (d *document) message(m *protogen.Message) {
 	name := string(m.Desc.FullName())
 	if d.schemas[name] != nil || wellKnown[name] != nil {
@@ -150,7 +150,7 @@ func (d *document) message(m *protogen.Message) {
 		}
 		text := comment(f.Comments)
 		if f.Oneof != nil && !f.Oneof.Desc.IsSynthetic() {
-			text = strings.TrimSpace(text + "\nOne of those that set " + string(f.Oneof.Desc.Name()) + ".")
+			text = strings.TrimSpace(text + "\nPart of the oneof " + string(f.Oneof.Desc.Name()) + ": at most one of its fields is set.")
 		}
 		if text != "" {
 			p["description"] = text
@@ -171,7 +171,7 @@ func (d *document) enum(e *protogen.Enum) {
 	d.schemas[string(e.Desc.FullName())] = object{"type": "string", "enum": names, "description": strings.Join(text, "\n")}
 }
 
-// wellKnown are messages that have a JSON form of their own.
+// wellKnown lists the messages that have a special JSON encoding.
 var wellKnown = map[string]object{
 	"google.protobuf.Duration":  {"type": "string", "examples": []any{"60s", "0.250s"}},
 	"google.protobuf.Timestamp": {"type": "string", "format": "date-time"},

@@ -1,61 +1,61 @@
-# What the OpenAPI description says beside what kv.proto does: the plain HTTP routes,
-# which are no protobuf. `make generate` makes openapi.yaml of both.
+# The REST routes, which kv.proto does not describe.
+# `make generate` merges this file and kv.proto into openapi.yaml.
 openapi: 3.1.0
 info:
   title: ringkv
   version: v1
   description: |
-    Keys and values of a ringkv cluster. Any node serves any key.
+    The HTTP API of a ringkv cluster. Every node serves every key.
 
-    /v1/... is for curl: keys are in the path, values are plain bodies, versions are
-    ETags. /kv.v1.KV/... is the same service as gRPC and Connect.
+    /v1/... is the REST API: the key is in the path, the value is the body, and the version
+    is the ETag. /kv.v1.KV/... serves the same data over gRPC and Connect.
 
-    A cluster with users wants to know who calls: name and password, or a token.
+    If authentication is enabled, send a user name and password (Basic) or a token (Bearer).
 security: [{}, {password: []}, {token: []}]
 tags:
   - name: plain
-    description: Plain HTTP.
+    description: "The REST API."
   - name: kv.v1.KV
-    description: Connect, JSON over HTTP; the same paths serve gRPC.
+    description: "The Connect API (JSON over HTTP). The same paths serve gRPC."
 paths:
   /v1/keys/{key}:
     parameters:
       - name: key
         in: path
         required: true
-        description: The key, percent-encoded where it must be; slashes may stay.
+        description: "The key, percent-encoded. Slashes do not need encoding."
         schema: {type: string}
-      - &database {name: db, in: query, schema: {type: integer, minimum: 0, maximum: 15, default: 0}, description: "The database."}
+      - &database {name: db, in: query, schema: {type: integer, minimum: 0, maximum: 15, default: 0}, description: "The database number."}
     get: &getKey
       tags: [plain]
       operationId: getKey
-      description: Returns the value.
+      description: "Returns the value of a string key."
       parameters:
-        - {name: consistency, in: query, schema: {enum: [any]}, description: "Lets any replica answer, possibly from an earlier state."}
-        - {name: If-Match, in: header, schema: {type: string}, description: "Versions, one of which the key must have, or * for any."}
-        - {name: If-None-Match, in: header, schema: {type: string}, description: "Versions that the caller has, or * for any."}
+        - {name: consistency, in: query, schema: {enum: [any]}, description: "Allows any replica to serve the read, so the result may be stale."}
+        - {name: If-Match, in: header, schema: {type: string}, description: "Requires the key to have one of these versions. * matches any version."}
+        - {name: If-None-Match, in: header, schema: {type: string}, description: "Returns 304 if the key has one of these versions. * matches any version."}
       responses:
         "200":
           description: The value.
           headers:
             ETag: {schema: {type: string}, description: The version.}
-            Ringkv-Expires: {schema: {type: string, format: date-time}, description: "When the key ceases to exist; missing: never."}
+            Ringkv-Expires: {schema: {type: string, format: date-time}, description: "When the key expires. Absent if it has no TTL."}
           content: {application/octet-stream: {}}
-        "304": {description: The caller has this version.}
+        "304": {description: "The key's version matches If-None-Match."}
         default: {$ref: "#/components/responses/failure"}
     put: &putKey
       tags: [plain]
       operationId: putKey
-      description: Sets the value to the body.
+      description: "Sets the key to the request body."
       parameters:
-        - {name: ttl, in: query, schema: {type: string}, description: "How long the key lives: seconds, a duration such as 1h30m, or keep.", examples: {minute: {value: 60s}}}
-        - {name: If-Match, in: header, schema: {type: string}, description: "Versions, one of which the key must have, or * for any."}
-        - {name: If-None-Match, in: header, schema: {const: "*"}, description: The key must not be there.}
-        - {name: Idempotency-Key, in: header, schema: {type: string}, description: "Executes the write once, however often it is sent: the answer is remembered.", example: '"8e03978e-40d5"'}
+        - {name: ttl, in: query, schema: {type: string}, description: "The time to live, in seconds or as a duration such as 1h30m. keep retains the current TTL.", examples: {minute: {value: 60s}}}
+        - {name: If-Match, in: header, schema: {type: string}, description: "Requires the key to have one of these versions. * matches any version."}
+        - {name: If-None-Match, in: header, schema: {const: "*"}, description: "Requires that the key does not exist."}
+        - {name: Idempotency-Key, in: header, schema: {type: string}, description: "Retries with the same idempotency key return the stored response and do not execute the write again.", example: '"8e03978e-40d5"'}
       requestBody: {required: true, content: {application/octet-stream: {}}}
       responses:
         "200": &written
-          description: The key has a new value.
+          description: "The key was updated."
           headers: {ETag: {schema: {type: string}, description: The new version.}}
           content:
             application/json:
@@ -63,34 +63,34 @@ paths:
                 type: object
                 properties:
                   version: {type: string, format: uint64}
-                  etag: {type: string, description: "The version as If-Match takes it."}
+                  etag: {type: string, description: "The version as an ETag, for use in If-Match."}
         "201":
           <<: *written
-          description: The key is new.
+          description: "The key was created."
         default: {$ref: "#/components/responses/failure"}
     delete: &deleteKey
       tags: [plain]
       operationId: deleteKey
-      description: Removes the key.
+      description: "Deletes the key."
       parameters:
-        - {name: If-Match, in: header, schema: {type: string}, description: "Versions, one of which the key must have, or * for any."}
-        - {name: Idempotency-Key, in: header, schema: {type: string}, description: "Executes the write once, however often it is sent: the answer is remembered.", example: '"8e03978e-40d5"'}
+        - {name: If-Match, in: header, schema: {type: string}, description: "Requires the key to have one of these versions. * matches any version."}
+        - {name: Idempotency-Key, in: header, schema: {type: string}, description: "Retries with the same idempotency key return the stored response and do not execute the write again.", example: '"8e03978e-40d5"'}
       responses:
         "200":
-          description: It is not there any more.
+          description: "The key was deleted or did not exist."
           content: {application/json: {schema: {$ref: "#/components/schemas/kv.v1.DeleteResponse"}}}
         default: {$ref: "#/components/responses/failure"}
     post: &addToKey
       tags: [plain]
       operationId: addToKey
-      description: "Adds to a decimal integer, or with ttl says how long a key of any type lives."
+      description: "With add, increments a decimal integer. With ttl, sets the TTL of a key of any type."
       parameters:
         - {name: add, in: query, schema: {type: integer, format: int64}}
-        - {name: ttl, in: query, schema: {type: string}, description: "How long the key lives from now on: seconds, a duration such as 1h30m, or never, for ever. What it holds stays."}
-        - {name: Idempotency-Key, in: header, schema: {type: string}, description: "Executes the write once, however often it is sent: the answer is remembered.", example: '"8e03978e-40d5"'}
+        - {name: ttl, in: query, schema: {type: string}, description: "The new time to live, in seconds or as a duration such as 1h30m. never removes the TTL. The value is unchanged."}
+        - {name: Idempotency-Key, in: header, schema: {type: string}, description: "Retries with the same idempotency key return the stored response and do not execute the write again.", example: '"8e03978e-40d5"'}
       responses:
         "200":
-          description: The sum.
+          description: "The value after the increment."
           headers: {ETag: {schema: {type: string}, description: The new version.}}
           content:
             application/json:
@@ -99,27 +99,27 @@ paths:
                 properties:
                   value: {type: string, format: int64}
                   version: {type: string, format: uint64}
-                  etag: {type: string, description: "The version as If-Match takes it."}
-        "204": {description: The key lives so long.}
+                  etag: {type: string, description: "The version as an ETag, for use in If-Match."}
+        "204": {description: "The TTL was set."}
         default: {$ref: "#/components/responses/failure"}
   /v1/elements/{key}:
     parameters:
       - name: key
         in: path
         required: true
-        description: The key, percent-encoded where it must be; slashes may stay.
+        description: "The key, percent-encoded. Slashes do not need encoding."
         schema: {type: string}
       - *database
     get: &getElements
       tags: [plain]
       operationId: getElements
-      description: Returns what a hash, a list, a set or a sorted set has, up to 1,000 elements and about 1 MiB at a time.
+      description: "Returns one page of a hash, list, set, sorted set or stream, with up to 1,000 elements and about 1 MiB."
       parameters:
-        - {name: name, in: query, schema: {type: array, items: {type: string}}, description: Only these fields or members.}
-        - {name: start, in: query, schema: {type: integer}, description: "Of a list or a sorted set: begins with this element, from 0; a negative number counts from the end."}
-        - {name: limit, in: query, schema: {type: integer}, description: "The most elements to send; 0: a page."}
-        - {name: page, in: query, schema: {type: string}, description: Goes on where the page of an answer says.}
-        - {name: consistency, in: query, schema: {enum: [any]}, description: "Lets any replica answer, possibly from an earlier state."}
+        - {name: name, in: query, schema: {type: array, items: {type: string}}, description: "Returns only these fields or members."}
+        - {name: start, in: query, schema: {type: integer}, description: "For lists and sorted sets, the zero-based index of the first element. A negative index counts from the end."}
+        - {name: limit, in: query, schema: {type: integer}, description: "The maximum number of elements to return. 0 returns a full page."}
+        - {name: page, in: query, schema: {type: string}, description: "The page token from the previous response."}
+        - {name: consistency, in: query, schema: {enum: [any]}, description: "Allows any replica to serve the read, so the result may be stale."}
       responses:
         "200":
           description: The elements.
@@ -129,50 +129,50 @@ paths:
     put: &replaceElements
       tags: [plain]
       operationId: replaceElements
-      description: Makes the key hold these elements and nothing else.
+      description: "Replaces the key's value with these elements."
       parameters:
-        - {name: ttl, in: query, schema: {type: string}, description: "How long the key lives: seconds, or a duration such as 1h30m."}
-        - {name: If-Match, in: header, schema: {type: string}, description: The version that the key must have.}
-        - {name: If-None-Match, in: header, schema: {const: "*"}, description: The key must not be there.}
-        - {name: Idempotency-Key, in: header, schema: {type: string}, description: "Executes the write once, however often it is sent: the answer is remembered.", example: '"8e03978e-40d5"'}
+        - {name: ttl, in: query, schema: {type: string}, description: "The time to live, in seconds or as a duration such as 1h30m."}
+        - {name: If-Match, in: header, schema: {type: string}, description: "Requires the key to have this version."}
+        - {name: If-None-Match, in: header, schema: {const: "*"}, description: "Requires that the key does not exist."}
+        - {name: Idempotency-Key, in: header, schema: {type: string}, description: "Retries with the same idempotency key return the stored response and do not execute the write again.", example: '"8e03978e-40d5"'}
       requestBody: &elements {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/collection"}}}}
       responses: &changed
         "200":
-          description: The change is made.
+          description: "The collection was updated."
           headers: {ETag: {schema: {type: string}, description: The new version.}}
           content: {application/json: {schema: {$ref: "#/components/schemas/changedElements"}}}
         default: {$ref: "#/components/responses/failure"}
     post: &addElements
       tags: [plain]
       operationId: addElements
-      description: Adds these elements, or with name and either add or score adds to one of them.
+      description: "Adds elements to a collection. With name and either add or score, increments one element instead."
       parameters:
-        - {name: before, in: query, schema: {type: integer}, description: "Of a list: puts them before this element, from 0; a negative number counts from the end."}
-        - {name: at, in: query, schema: {type: integer}, description: "Of a list: puts them in the place of those from this one on."}
-        - {name: name, in: query, schema: {type: string}, description: "The field or member to add to; there is no body then."}
-        - {name: add, in: query, schema: {type: integer, format: int64}, description: What to add to an integer in a hash.}
-        - {name: score, in: query, schema: {type: number}, description: What to add to the score of a member of a sorted set.}
-        - {name: ttl, in: query, schema: {type: string}, description: "How long the key lives: seconds, or a duration such as 1h30m."}
-        - {name: If-Match, in: header, schema: {type: string}, description: The version that the key must have.}
-        - {name: If-None-Match, in: header, schema: {const: "*"}, description: The key must not be there.}
-        - {name: Idempotency-Key, in: header, schema: {type: string}, description: "Executes the write once, however often it is sent: the answer is remembered.", example: '"8e03978e-40d5"'}
+        - {name: before, in: query, schema: {type: integer}, description: "For lists, inserts before this zero-based index. A negative index counts from the end."}
+        - {name: at, in: query, schema: {type: integer}, description: "For lists, overwrites the elements starting at this index."}
+        - {name: name, in: query, schema: {type: string}, description: "The field or member to increment. The request must not have a body."}
+        - {name: add, in: query, schema: {type: integer, format: int64}, description: "The amount to add to an integer in a hash."}
+        - {name: score, in: query, schema: {type: number}, description: "The amount to add to the score of a sorted set member."}
+        - {name: ttl, in: query, schema: {type: string}, description: "The time to live, in seconds or as a duration such as 1h30m."}
+        - {name: If-Match, in: header, schema: {type: string}, description: "Requires the key to have this version."}
+        - {name: If-None-Match, in: header, schema: {const: "*"}, description: "Requires that the key does not exist."}
+        - {name: Idempotency-Key, in: header, schema: {type: string}, description: "Retries with the same idempotency key return the stored response and do not execute the write again.", example: '"8e03978e-40d5"'}
       requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/collection"}}}}
       responses: *changed
     delete: &deleteElements
       tags: [plain]
       operationId: deleteElements
-      description: Takes elements out, by name or by place. A key without elements is gone.
+      description: "Deletes elements by name or by index. Removing the last element deletes the key."
       parameters:
-        - {name: name, in: query, schema: {type: array, items: {type: string}}, description: These fields or members.}
-        - {name: start, in: query, schema: {type: integer}, description: "Of a list or a sorted set: from this element on, from 0; a negative number counts from the end."}
-        - {name: count, in: query, schema: {type: integer}, description: "How many from there; missing: one."}
-        - {name: return, in: query, schema: {type: boolean}, description: Returns them.}
-        - {name: If-Match, in: header, schema: {type: string}, description: The version that the key must have.}
-        - {name: Idempotency-Key, in: header, schema: {type: string}, description: "Executes the write once, however often it is sent: the answer is remembered.", example: '"8e03978e-40d5"'}
+        - {name: name, in: query, schema: {type: array, items: {type: string}}, description: "The fields or members to delete."}
+        - {name: start, in: query, schema: {type: integer}, description: "For lists and sorted sets, the zero-based index of the first element to delete. A negative index counts from the end."}
+        - {name: count, in: query, schema: {type: integer}, description: "The number of elements to delete from start. Defaults to 1."}
+        - {name: return, in: query, schema: {type: boolean}, description: "Returns the deleted elements."}
+        - {name: If-Match, in: header, schema: {type: string}, description: "Requires the key to have this version."}
+        - {name: Idempotency-Key, in: header, schema: {type: string}, description: "Retries with the same idempotency key return the stored response and do not execute the write again.", example: '"8e03978e-40d5"'}
       responses: *changed
   /v1/keys/:
     parameters: &odd
-      - &oddKey {name: key, in: query, required: true, schema: {type: string}, description: "A key that is empty, . or .., which a path cannot have."}
+      - &oddKey {name: key, in: query, required: true, schema: {type: string}, description: "The key. Use this form for the empty key and for . and .., which cannot appear in a path."}
       - *database
     get: {<<: *getKey, operationId: getOddKey}
     put: {<<: *putKey, operationId: putOddKey}
@@ -188,14 +188,17 @@ paths:
     get: &listKeys
       tags: [plain]
       operationId: listKeys
-      description: Streams keys, one JSON object a line.
+      description: "Streams keys in no particular order, one JSON object per line."
       parameters:
         - *database
-        - {name: prefix, in: query, schema: {type: string}, description: Only keys that begin with this.}
-        - {name: values, in: query, schema: {type: boolean}, description: With their values.}
-        - {name: limit, in: query, schema: {type: integer}, description: "The most keys to send; 0: all."}
-        - {name: page, in: query, schema: {type: string}, description: Goes on where the page of a last line says.}
-        - {name: consistency, in: query, schema: {enum: [any]}, description: "Lets any replica answer, possibly from an earlier state."}
+        - {name: prefix, in: query, schema: {type: string}, description: "Returns only keys with this prefix."}
+        - {name: match, in: query, schema: {type: string}, description: "Returns only keys that match this glob pattern, as in SCAN MATCH."}
+        - {name: type, in: query, schema: {enum: [string, hash, list, set, sorted_set, stream]}, description: "Returns only keys of this type."}
+        - {name: within, in: query, schema: {type: string}, description: "Ends the page after about this long, such as 500ms, even if it has no keys yet."}
+        - {name: values, in: query, schema: {type: boolean}, description: "Includes values."}
+        - {name: limit, in: query, schema: {type: integer}, description: "The maximum number of keys to return. 0 means no limit."}
+        - {name: page, in: query, schema: {type: string}, description: "The page token from the last line of the previous response."}
+        - {name: consistency, in: query, schema: {enum: [any]}, description: "Allows any replica to serve the read, so the result may be stale."}
       responses:
         "200":
           description: The keys.
@@ -205,29 +208,29 @@ paths:
                 type: object
                 properties:
                   key: {type: string}
-                  keyBase64: {type: string, description: "The key, if it is not valid UTF-8."}
+                  keyBase64: {type: string, description: "The key in base64, if it is not valid UTF-8."}
                   value: {type: string}
-                  valueBase64: {type: string, description: "The value, if it is not valid UTF-8."}
-                  type: {enum: [hash, list, set, sorted_set, stream], description: "What the key holds; missing: a string."}
-                  elements: {type: array, items: {$ref: "#/components/schemas/element"}, description: "In place of a value, if it is no string."}
-                  continued: {type: boolean, description: These are more elements of the key of the line before.}
+                  valueBase64: {type: string, description: "The value in base64, if it is not valid UTF-8."}
+                  type: {enum: [hash, list, set, sorted_set, stream], description: "The type of the key. Absent for strings."}
+                  elements: {type: array, items: {$ref: "#/components/schemas/element"}, description: "The elements of a collection, in place of value."}
+                  continued: {type: boolean, description: "This line contains further elements of the previous line's key."}
                   stream: {$ref: "#/components/schemas/stream"}
                   version: {type: integer}
-                  etag: {type: string, description: "The version as If-Match takes it."}
+                  etag: {type: string, description: "The version as an ETag, for use in If-Match."}
                   expires: {type: string, format: date-time}
-                  page: {type: string, description: "Alone in the last line, if there is more."}
+                  page: {type: string, description: "The token for the next page, on a final line of its own. Absent when the scan is complete."}
         default: {$ref: "#/components/responses/failure"}
   /v1/watch:
     get:
       tags: [plain]
       operationId: watchKeys
-      description: Streams changes, one JSON object a line; a line with nothing but resume is a heartbeat.
+      description: "Streams changes, one JSON object per line. A line that contains only resume is a heartbeat."
       parameters:
         - *database
-        - {name: key, in: query, schema: {type: string}, description: Only this key.}
-        - {name: prefix, in: query, schema: {type: string}, description: "All keys that begin with this; empty: all keys."}
-        - {name: after, in: query, schema: {type: integer}, description: Begins after the change that gave the key this version.}
-        - {name: resume, in: query, schema: {type: string}, description: Goes on after the line that had this.}
+        - {name: key, in: query, schema: {type: string}, description: "Watches this key."}
+        - {name: prefix, in: query, schema: {type: string}, description: "Watches all keys with this prefix. An empty prefix matches every key."}
+        - {name: after, in: query, schema: {type: integer}, description: "Starts after the change that created this version of the key."}
+        - {name: resume, in: query, schema: {type: string}, description: "Resumes after the line with this resume token."}
       responses:
         "200":
           description: The changes.
@@ -238,14 +241,14 @@ paths:
                 properties:
                   kind: {enum: [put, delete, expire, clear]}
                   key: {type: string}
-                  keyBase64: {type: string, description: "The key, if it is not valid UTF-8."}
+                  keyBase64: {type: string, description: "The key in base64, if it is not valid UTF-8."}
                   value: {type: string}
-                  valueBase64: {type: string, description: "The value, if it is not valid UTF-8."}
-                  type: {enum: [hash, list, set, sorted_set, stream], description: "What the key holds; missing: a string."}
-                  elements: {type: array, items: {$ref: "#/components/schemas/element"}, description: "In place of a value, if it is no string."}
-                  valueOmitted: {type: boolean, description: "The value was too long to be kept, or there are many elements, or they have changed again. Get it."}
+                  valueBase64: {type: string, description: "The value in base64, if it is not valid UTF-8."}
+                  type: {enum: [hash, list, set, sorted_set, stream], description: "The type of the key. Absent for strings."}
+                  elements: {type: array, items: {$ref: "#/components/schemas/element"}, description: "The elements of a collection, in place of value."}
+                  valueOmitted: {type: boolean, description: "The value is too large to retain, or the collection has many elements or has changed again. Read the key to get its value."}
                   version: {type: integer}
-                  etag: {type: string, description: "The version as If-Match takes it."}
+                  etag: {type: string, description: "The version as an ETag, for use in If-Match."}
                   partition: {type: integer}
                   revision: {type: integer}
                   expires: {type: string, format: date-time}
@@ -253,22 +256,22 @@ paths:
         default: {$ref: "#/components/responses/failure"}
   /v1/past/{time}/keys/{key}:
     parameters:
-      - &time {name: time, in: path, required: true, schema: {type: string, format: date-time}, description: "The moment, as the backups of the cluster have it."}
-      - &key {name: key, in: path, required: true, schema: {type: string}, description: "The key, percent-encoded where it must be; slashes may stay."}
+      - &time {name: time, in: path, required: true, schema: {type: string, format: date-time}, description: "The point in time to read, which the cluster's backups must cover."}
+      - &key {name: key, in: path, required: true, schema: {type: string}, description: "The key, percent-encoded. Slashes do not need encoding."}
       - *database
-    get: {<<: *getKey, operationId: getPastKey, description: Returns the value that the key had at an earlier moment.}
+    get: {<<: *getKey, operationId: getPastKey, description: "Returns the value of the key at an earlier point in time."}
   /v1/past/{time}/elements/{key}:
     parameters: [*time, *key, *database]
-    get: {<<: *getElements, operationId: getPastElements, description: "Returns the elements that the key had at an earlier moment, a page at a time."}
+    get: {<<: *getElements, operationId: getPastElements, description: "Returns one page of the key's elements at an earlier point in time."}
   /v1/past/{time}/keys/:
     parameters: [*time, *oddKey, *database]
-    get: {<<: *getKey, operationId: getOddPastKey, description: Returns the value that the key had at an earlier moment.}
+    get: {<<: *getKey, operationId: getOddPastKey, description: "Returns the value of the key at an earlier point in time."}
   /v1/past/{time}/elements/:
     parameters: [*time, *oddKey, *database]
-    get: {<<: *getElements, operationId: getOddPastElements, description: "Returns the elements that the key had at an earlier moment, a page at a time."}
+    get: {<<: *getElements, operationId: getOddPastElements, description: "Returns one page of the key's elements at an earlier point in time."}
   /v1/past/{time}/keys:
     parameters: [*time]
-    get: {<<: *listKeys, operationId: listPastKeys, description: "Streams the keys of an earlier moment, one JSON object a line."}
+    get: {<<: *listKeys, operationId: listPastKeys, description: "Streams the keys that existed at an earlier point in time, one JSON object per line."}
   /v1/functions:
     get: &listFunctions
       tags: [plain]
@@ -288,14 +291,14 @@ paths:
         default: {$ref: "#/components/responses/failure"}
   /v1/past/{time}/functions:
     parameters: [*time]
-    get: {<<: *listFunctions, operationId: listPastFunctions, description: Returns the function libraries of an earlier moment.}
+    get: {<<: *listFunctions, operationId: listPastFunctions, description: "Returns the function libraries at an earlier point in time."}
   /v1/restore:
     post:
       tags: [plain]
       operationId: restoreKeys
-      description: "Writes up to 1000 different keys, in any order and not atomically. After an error some of them may be written."
+      description: "Writes up to 1,000 distinct keys, in any order and not atomically. After an error, some of them may have been written."
       parameters:
-        - {name: Idempotency-Key, in: header, schema: {type: string}, description: "Makes a repeated request add no element twice."}
+        - {name: Idempotency-Key, in: header, schema: {type: string}, description: "Prevents a retry from adding the same elements twice."}
       requestBody:
         required: true
         content:
@@ -305,7 +308,34 @@ paths:
               properties:
                 keys: {type: array, items: {$ref: "#/components/schemas/restoredKey"}}
       responses:
-        "204": {description: All keys are written.}
+        "204": {description: "All keys were written."}
+        default: {$ref: "#/components/responses/failure"}
+  /v1/memory-usage:
+    post:
+      tags: [plain]
+      operationId: memoryUsage
+      description: "Returns the memory usage of up to 1,000 keys. Requires permission to run MEMORY USAGE."
+      parameters: [*database]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                keysBase64: {type: array, items: {type: string}}
+      responses:
+        "200":
+          description: The sizes.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  bytes:
+                    type: array
+                    items: {type: [integer, "null"]}
+                    description: "One size per key, in request order. Null if the key does not exist or the user is not allowed to read it."
         default: {$ref: "#/components/responses/failure"}
   /v1/size:
     get:
@@ -315,24 +345,24 @@ paths:
       parameters: [*database]
       responses:
         "200":
-          description: The number.
+          description: "The number of keys."
           content: {application/json: {schema: {$ref: "#/components/schemas/kv.v1.SizeResponse"}}}
         default: {$ref: "#/components/responses/failure"}
   /v1/cluster:
     get:
       tags: [plain]
       operationId: cluster
-      description: Returns who is in the cluster and who leads each partition.
+      description: "Returns the members of the cluster and the leader of each partition."
       responses:
         "200":
-          description: The cluster.
+          description: "The cluster topology."
           content: {application/json: {schema: {$ref: "#/components/schemas/kv.v1.ClusterResponse"}}}
         default: {$ref: "#/components/responses/failure"}
   /v1/users:
     get:
       tags: [plain]
       operationId: listUsers
-      description: Returns who may use the cluster, without passwords. It needs the right to ACL LIST.
+      description: "Lists users, without their passwords. Requires permission to run ACL LIST."
       responses:
         "200":
           description: The users.
@@ -341,18 +371,18 @@ paths:
               schema:
                 type: object
                 properties:
-                  revision: {type: integer, description: How often they have been changed.}
-                  mode: {enum: [Open, Optional, Required], description: "Whether clients need a login."}
+                  revision: {type: integer, description: "Increases with every change to the users."}
+                  mode: {enum: [Open, Optional, Required], description: "Whether clients must authenticate."}
                   users:
                     type: array
                     items:
                       type: object
                       properties:
                         name: {type: string}
-                        owner: {type: string, description: "Who declares the user, such as a KVUser. Change it there."}
+                        owner: {type: string, description: "The resource that manages this user, such as a KVUser. Change the user through that resource."}
                         enabled: {type: boolean}
-                        passwords: {type: integer, description: How many there are.}
-                        rules: {type: string, description: As ACL LIST shows them.}
+                        passwords: {type: integer, description: "The number of passwords."}
+                        rules: {type: string, description: "The ACL rules, in the format of ACL LIST."}
         default: {$ref: "#/components/responses/failure"}
   /v1/users/{name}:
     parameters:
@@ -361,10 +391,10 @@ paths:
       tags: [plain]
       operationId: changeUser
       description: |
-        Adds a user, or changes one. The answer comes when all nodes go by it. It needs the right to ACL SETUSER. The first
-        password of the user default closes an open cluster: from then on everybody has to log in.
+        Creates or updates a user, and responds once all nodes have applied the change. Requires permission to run ACL SETUSER.
+        On a cluster without authentication, setting a password for the default user makes authentication mandatory for all clients.
       parameters:
-        - {name: If-None-Match, in: header, schema: {const: "*"}, description: The user must not be there.}
+        - {name: If-None-Match, in: header, schema: {const: "*"}, description: "Requires that the user does not exist."}
       requestBody:
         required: true
         content:
@@ -375,35 +405,35 @@ paths:
                 rules:
                   type: array
                   items: {type: string}
-                  description: "Those of ACL SETUSER, added to the ones that there are. A new user is on, and may do nothing without them."
+                  description: "ACL SETUSER rules, applied on top of the existing ones. A new user is enabled and has no permissions until rules grant them."
                   example: ["~cart:*", "+@read"]
-                newPassword: {type: boolean, description: "Adds a random password, beside those that there are."}
+                newPassword: {type: boolean, description: "Adds a random password. Existing passwords remain valid."}
       responses:
         "200": &changedUser
-          description: The user is changed.
+          description: "The user was updated."
           content:
             application/json:
               schema:
                 type: object
                 properties:
                   name: {type: string}
-                  password: {type: string, description: "The new one, if it was asked for. It is never shown again."}
-        "201": {<<: *changedUser, description: The user is new.}
+                  password: {type: string, description: "The new password, if requested. It cannot be retrieved later."}
+        "201": {<<: *changedUser, description: "The user was created."}
         default: {$ref: "#/components/responses/failure"}
     delete:
       tags: [plain]
       operationId: deleteUser
-      description: Deletes a user, and ends his connections. It needs the right to ACL DELUSER.
+      description: "Deletes a user and closes its connections. Requires permission to run ACL DELUSER."
       responses:
         "200":
-          description: There is no such user any more.
-          content: {application/json: {schema: {type: object, properties: {deleted: {type: boolean, description: Whether there was one.}}}}}
+          description: "The user was deleted or did not exist."
+          content: {application/json: {schema: {type: object, properties: {deleted: {type: boolean, description: "Whether the user existed."}}}}}
         default: {$ref: "#/components/responses/failure"}
   /v1/backups:
     get:
       tags: [plain]
       operationId: listBackups
-      description: Returns which backups there are, and up to when the cluster can be restored. It needs the right to LASTSAVE.
+      description: "Lists backups and the latest restorable time. Requires permission to run LASTSAVE."
       responses:
         "200":
           description: The backups. All times are Unix milliseconds.
@@ -412,47 +442,47 @@ paths:
               schema:
                 type: object
                 properties:
-                  settings: {type: object, description: "Where backups go, and when they are made."}
-                  looked: {type: integer, description: When the place was last read.}
+                  settings: {type: object, description: "The backup location and schedule."}
+                  looked: {type: integer, description: "When the backup location was last listed."}
                   backups:
                     type: array
-                    description: The newest first.
+                    description: "The backups, newest first."
                     items:
                       type: object
                       properties:
                         name: {type: string}
                         clusterID: {type: string}
-                        taken: {type: integer, description: The moment that it is of.}
+                        taken: {type: integer, description: "The point in time that the backup captures."}
                         keys: {type: integer}
-                        bytes: {type: integer, description: Of keys and values.}
-                        stored: {type: integer, description: Bytes that it takes in its place.}
+                        bytes: {type: integer, description: "The total size of the keys and values, in bytes."}
+                        stored: {type: integer, description: "The size in the backup location, in bytes."}
                         partitions: {type: integer}
-                        version: {type: string, description: Of the node that made it.}
-                        incomplete: {type: boolean, description: "It was begun and not finished, and cannot be restored."}
-                        verified: {type: integer, description: "When it was last read back whole; missing: never."}
-                        damage: {type: string, description: What was wrong then.}
-                        restorableTo: {type: integer, description: Up to when the writes after it can be restored.}
-                        identity: {type: object, description: The name of the cluster that made the backup.}
+                        version: {type: string, description: "The version of the node that created the backup."}
+                        incomplete: {type: boolean, description: "The backup did not finish and cannot be restored."}
+                        verified: {type: integer, description: "When the backup was last verified. Absent if it has never been verified."}
+                        damage: {type: string, description: "The damage found by the last verification."}
+                        restorableTo: {type: integer, description: "The latest time to which point-in-time recovery can restore from this backup."}
+                        identity: {type: object, description: "The name of the cluster that created the backup."}
                   running: {$ref: "#/components/schemas/backupProgress"}
-                  next: {type: integer, description: When the next one is made.}
-                  problem: {type: object, properties: {reason: {type: string}, message: {type: string}}, description: What keeps backups from being made.}
-                  archivedTo: {type: integer, description: The moment up to which every write is in the place.}
+                  next: {type: integer, description: "When the next backup is scheduled."}
+                  problem: {type: object, properties: {reason: {type: string}, message: {type: string}}, description: "The reason why backups are failing."}
+                  archivedTo: {type: integer, description: "The time up to which all writes are archived in the backup location."}
                   others: {type: array, items: {type: object}, description: The other clusters that have backups in the location.}
         default: {$ref: "#/components/responses/failure"}
     post:
       tags: [plain]
       operationId: startBackup
-      description: Begins to make a backup. It needs the right to BGSAVE.
+      description: "Starts a backup. Requires permission to run BGSAVE."
       requestBody:
         content:
           application/json:
             schema:
               type: object
               properties:
-                name: {type: string, description: "Up to 63 letters, digits, dashes, underscores and dots; missing: the time."}
+                name: {type: string, description: "Up to 63 letters, digits, dashes, underscores and dots. Defaults to a timestamp."}
       responses:
         "202":
-          description: It has begun. The list of backups tells when it is there.
+          description: "The backup has started. Poll GET /v1/backups to see when it completes."
           content: {application/json: {schema: {$ref: "#/components/schemas/backupProgress"}}}
         default: {$ref: "#/components/responses/failure"}
 components:
@@ -462,7 +492,7 @@ components:
       properties:
         db: {type: integer, minimum: 0, maximum: 15}
         keyBase64: {type: string}
-        type: {enum: [hash, list, set, sorted_set], description: "Missing for a string."}
+        type: {enum: [hash, list, set, sorted_set], description: "Absent for strings."}
         valueBase64: {type: string}
         elements: {type: array, items: {$ref: "#/components/schemas/element"}}
         continued: {type: boolean, description: Adds the elements instead of replacing the key.}
@@ -470,8 +500,8 @@ components:
     stream:
       type: object
       description: >-
-        The state of a stream, in its first line; continued lines list the pending entries of its groups. Missing if the user may not
-        run XINFO STREAM and XPENDING.
+        The metadata of a stream, on the stream's first line. Continuation lines list the pending entries of its consumer groups.
+        Absent unless the user has permission to run XINFO STREAM and XPENDING.
       properties:
         lastId: {type: string}
         maxDeletedId: {type: string}
@@ -483,7 +513,7 @@ components:
         name: {type: string}
         nameBase64: {type: string}
         lastDeliveredId: {type: string}
-        entriesRead: {type: integer, description: Missing if it is unknown.}
+        entriesRead: {type: integer, description: "Absent if unknown."}
         consumers:
           type: array
           items: {type: object, properties: {name: {type: string}, nameBase64: {type: string}, seen: {type: string, format: date-time}}}
@@ -499,56 +529,61 @@ components:
               deliveries: {type: integer}
     backupProgress:
       type: object
-      description: A backup that is being made or read back.
+      description: "The progress of a running backup or verification."
       properties:
         name: {type: string}
-        verifying: {type: boolean, description: It is being read back.}
+        verifying: {type: boolean, description: "Whether this is a verification."}
         started: {type: integer}
-        done: {type: integer, description: Bytes of keys and values.}
-        total: {type: integer, description: "0: not known yet."}
+        done: {type: integer, description: "The bytes of keys and values processed so far."}
+        total: {type: integer, description: "The total number of bytes, or 0 if not yet known."}
     element:
       type: object
       properties:
-        name: {type: string, description: "The field of a hash, or the member of a set or a sorted set."}
-        nameBase64: {type: string, description: "The name, if it is not valid UTF-8."}
-        value: {type: string, description: "What the field holds, or the element of a list."}
-        valueBase64: {type: string, description: "The value, if it is not valid UTF-8."}
-        score: {type: [number, string], description: "Of a member of a sorted set: a number, inf or -inf."}
-        expires: {type: string, format: date-time, description: "When the field of a hash ceases to exist; missing: never."}
-        fields: {type: array, items: {$ref: "#/components/schemas/element"}, description: "Of an entry of a stream, each with a name and a value."}
+        name: {type: string, description: "The hash field, the set or sorted set member, or the stream entry ID."}
+        nameBase64: {type: string, description: "The name in base64, if it is not valid UTF-8."}
+        value: {type: string, description: "The value of a hash field or list element."}
+        valueBase64: {type: string, description: "The value in base64, if it is not valid UTF-8."}
+        score: {type: [number, string], description: "The score of a sorted set member: a number, inf or -inf."}
+        expires: {type: string, format: date-time, description: "When the hash field expires. Absent if it has no TTL."}
+        fields: {type: array, items: {$ref: "#/components/schemas/element"}, description: "The fields of a stream entry, each with a name and a value."}
     collection:
       type: object
       required: [type, elements]
       properties:
         key: {type: string}
-        keyBase64: {type: string, description: "The key, if it is not valid UTF-8."}
-        type: {enum: [hash, list, set, sorted_set, stream], description: "Streams can only be read and deleted here."}
+        keyBase64: {type: string, description: "The key in base64, if it is not valid UTF-8."}
+        type: {enum: [hash, list, set, sorted_set, stream], description: "This API can read and delete streams, but not write them."}
         elements: {type: array, items: {$ref: "#/components/schemas/element"}}
-        length: {type: integer, description: How many elements the key has.}
+        length: {type: integer, description: "The total number of elements in the collection."}
         version: {type: integer}
-        etag: {type: string, description: "The version as If-Match takes it."}
+        etag: {type: string, description: "The version as an ETag, for use in If-Match."}
         expires: {type: string, format: date-time}
-        page: {type: string, description: "Goes on after these elements; missing: they were the last."}
+        page: {type: string, description: "The token for the next page. Absent on the last page."}
     changedElements:
       type: object
       properties:
-        added: {type: integer, description: How many elements are new.}
-        deleted: {type: integer, description: "How many were there, and are gone."}
+        added: {type: integer, description: "The number of elements that did not exist before."}
+        deleted: {type: integer, description: "The number of elements deleted."}
         element: {$ref: "#/components/schemas/element"}
         elements: {type: array, items: {$ref: "#/components/schemas/element"}}
-        length: {type: integer, description: How many elements the key has now.}
+        length: {type: integer, description: "The number of elements after the change."}
         version: {type: string, format: uint64}
-        etag: {type: string, description: "The version as If-Match takes it."}
+        etag: {type: string, description: "The version as an ETag, for use in If-Match."}
   securitySchemes:
     password: {type: http, scheme: basic}
     token: {type: http, scheme: bearer}
   responses:
     failure:
-      description: >-
-        400: the message says what is wrong. 401: log in, or the login is wrong. 403: the user may not do this. 404: no such key. 409: a write may have been executed or not; without an
-        idempotency key look before sending it again. 412: the condition is not met. 422: the sum does not fit, or the
-        idempotency key has been used for another write. 503: certainly not executed; send it again. 507: memory or a
-        volume is full.
+      description: |
+        - 400: The request is invalid. The message gives details.
+        - 401: Credentials are missing or wrong.
+        - 403: The user lacks permission.
+        - 404: The key does not exist.
+        - 409: The write may or may not have been executed. Without an idempotency key, check its effect before retrying.
+        - 412: A condition is not met, or the key has the wrong type.
+        - 422: The result overflows 64 bits, or the idempotency key was already used for a different write.
+        - 503: The request was not executed and is safe to retry.
+        - 507: The memory limit is reached or a volume is full.
       content:
         application/json:
           schema:
@@ -557,5 +592,5 @@ components:
               code: {type: string}
               reason: {type: string}
               message: {type: string}
-              currentVersion: {type: integer, description: "When a condition is not met; 0: no such key."}
-              etag: {type: string, description: "That version as If-Match takes it."}
+              currentVersion: {type: integer, description: "If a condition is not met, the key's current version, or 0 if the key does not exist."}
+              etag: {type: string, description: "The current version as an ETag, for use in If-Match."}

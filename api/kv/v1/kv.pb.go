@@ -4,8 +4,8 @@
 // 	protoc        (unknown)
 // source: kv/v1/kv.proto
 
-// The public API of a ringkv cluster. Any node serves any key, on one port, as
-// gRPC, gRPC-Web and Connect (JSON over HTTP).
+// The public API of a ringkv cluster. Every node serves every key, with gRPC, gRPC-Web and Connect (JSON over
+// HTTP) on the same port.
 
 package kvv1
 
@@ -26,13 +26,13 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Consistency says which replicas may answer a read.
+// Consistency selects which replicas may serve a read.
 type Consistency int32
 
 const (
-	// The cluster's setting: linearizable, unless it was made to say otherwise.
+	// Use the cluster's setting, which is linearizable by default.
 	Consistency_CONSISTENCY_UNSPECIFIED Consistency = 0
-	// Any replica may answer, possibly from an earlier state.
+	// Any replica may serve the read, so the result may be stale.
 	Consistency_CONSISTENCY_ANY_REPLICA Consistency = 1
 )
 
@@ -75,21 +75,21 @@ func (Consistency) EnumDescriptor() ([]byte, []int) {
 	return file_kv_v1_kv_proto_rawDescGZIP(), []int{0}
 }
 
-// Type is that of what a key holds.
+// Type is the data type of a key.
 type Type int32
 
 const (
 	Type_TYPE_STRING Type = 0
-	// Fields, each with a value.
+	// A map from fields to values.
 	Type_TYPE_HASH Type = 1
-	// Values in the order in which they were put.
+	// A sequence of values in insertion order.
 	Type_TYPE_LIST Type = 2
-	// Members, each once.
+	// An unordered collection of unique members.
 	Type_TYPE_SET Type = 3
-	// Members with a score each, in the order of the scores.
+	// Unique members ordered by score.
 	Type_TYPE_SORTED_SET Type = 4
-	// Entries with an ID and fields each, in the order of their IDs. They are read here, and written by the
-	// commands of Redis.
+	// Entries ordered by ID, each with its own fields. This API can read streams; use Redis commands to write
+	// them.
 	Type_TYPE_STREAM Type = 5
 )
 
@@ -140,42 +140,41 @@ func (Type) EnumDescriptor() ([]byte, []int) {
 	return file_kv_v1_kv_proto_rawDescGZIP(), []int{1}
 }
 
-// Reason says what an error means, finer than its code.
+// Reason identifies the cause of an error more precisely than its code.
 type Reason int32
 
 const (
 	Reason_REASON_UNSPECIFIED Reason = 0
-	// InvalidArgument: the message says what is wrong.
+	// InvalidArgument: the request is invalid. The message gives details.
 	Reason_REASON_INVALID Reason = 1
-	// NotFound: there is no such key.
+	// NotFound: the key does not exist.
 	Reason_REASON_KEY_NOT_FOUND Reason = 2
-	// FailedPrecondition: the key has another version, or none, or is there.
+	// FailedPrecondition: an if_version or if_absent condition is not met.
 	Reason_REASON_CONDITION_NOT_MET Reason = 3
-	// FailedPrecondition: the value to increment is no integer.
+	// FailedPrecondition: the value to increment is not an integer.
 	Reason_REASON_NOT_AN_INTEGER Reason = 4
-	// OutOfRange: the sum does not fit into 64 bits.
+	// OutOfRange: the result overflows 64 bits.
 	Reason_REASON_OVERFLOW Reason = 5
-	// Unavailable: certainly not executed; it can be sent again.
+	// Unavailable: the call was not executed and is safe to retry.
 	Reason_REASON_NOT_EXECUTED Reason = 6
-	// Aborted: executed or not, or yet to be. Without an idempotency key do not simply send
-	// it again.
+	// Aborted: the write may have been executed, or may still be. A retry is safe only with an idempotency key.
 	Reason_REASON_OUTCOME_UNKNOWN Reason = 7
-	// ResourceExhausted: the memory limit was reached; reads and deletes go on.
+	// ResourceExhausted: the memory limit is reached. Reads and deletes still work.
 	Reason_REASON_OUT_OF_MEMORY Reason = 8
-	// ResourceExhausted: a volume is almost full; reads and deletes go on.
+	// ResourceExhausted: a volume is almost full. Reads and deletes still work.
 	Reason_REASON_DISK_FULL Reason = 9
-	// OutOfRange: the changes after the revision to begin at are not kept any more. Read
-	// the keys anew, and watch from before that.
+	// OutOfRange: the changes after the requested revision are no longer retained. Start a new watch, then read
+	// the keys again.
 	Reason_REASON_COMPACTED Reason = 10
-	// InvalidArgument: the idempotency key has been used for another write.
+	// InvalidArgument: the idempotency key was already used for a different write.
 	Reason_REASON_KEY_REUSED Reason = 11
-	// Unauthenticated: the cluster serves only who has logged in.
+	// Unauthenticated: the cluster requires authentication.
 	Reason_REASON_NOAUTH Reason = 12
-	// Unauthenticated: there is no such user, the password is not his, or he is off.
+	// Unauthenticated: the user does not exist or is disabled, or the password is wrong.
 	Reason_REASON_WRONGPASS Reason = 13
-	// PermissionDenied: the user may not do this, or not with this key.
+	// PermissionDenied: the user lacks permission for this operation or this key.
 	Reason_REASON_NOPERM Reason = 14
-	// FailedPrecondition: the key holds another type than the call is for.
+	// FailedPrecondition: the call does not apply to the key's type.
 	Reason_REASON_WRONG_TYPE Reason = 15
 )
 
@@ -250,13 +249,13 @@ type Event_Kind int32
 
 const (
 	Event_KIND_UNSPECIFIED Event_Kind = 0
-	// The key got a value.
+	// The key was written.
 	Event_KIND_PUT Event_Kind = 1
 	// The key was deleted.
 	Event_KIND_DELETE Event_Kind = 2
-	// The key was deleted because its time was over.
+	// The key expired.
 	Event_KIND_EXPIRE Event_Kind = 3
-	// All keys of the partition were deleted; there is no key.
+	// All keys in the partition were deleted. The event has no key.
 	Event_KIND_CLEAR Event_Kind = 4
 )
 
@@ -305,21 +304,20 @@ func (Event_Kind) EnumDescriptor() ([]byte, []int) {
 	return file_kv_v1_kv_proto_rawDescGZIP(), []int{31, 0}
 }
 
-// KeyValue is a key and what it holds.
+// KeyValue is a key with its value and metadata.
 type KeyValue struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// Of a string; other types have elements.
+	// The value of a string. Other types use elements.
 	Value []byte `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
-	// Identifies this value of the key. It is the revision of the key's partition at
-	// which the key was set.
+	// The version of the value: the revision of the key's partition when the key was written.
 	Version uint64 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
-	// When the key ceases to exist; not set: never.
+	// When the key expires. Unset if it has no TTL.
 	ExpireTime *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=expire_time,json=expireTime,proto3" json:"expire_time,omitempty"`
 	Type       Type                   `protobuf:"varint,5,opt,name=type,proto3,enum=kv.v1.Type" json:"type,omitempty"`
-	// In a Dump and in a Watch, what a key has that is no string.
+	// The elements of a collection. Set only by Dump and Watch.
 	Elements []*Element `protobuf:"bytes,6,rep,name=elements,proto3" json:"elements,omitempty"`
-	// In a Dump: these are more elements of the key that the item before is about.
+	// Set by Dump if this item contains further elements of the previous item's key.
 	Continued     bool `protobuf:"varint,7,opt,name=continued,proto3" json:"continued,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -404,18 +402,18 @@ func (x *KeyValue) GetContinued() bool {
 	return false
 }
 
-// Element is one of those that a hash, a list, a set, a sorted set or a stream has.
+// Element is one element of a hash, list, set, sorted set or stream.
 type Element struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The field of a hash, the member of a set or a sorted set, or the ID of an entry. Lists have no names.
+	// The hash field, the set or sorted set member, or the stream entry ID. Empty for lists.
 	Name []byte `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// What the field of a hash holds, or the element of a list.
+	// The value of a hash field or list element.
 	Value []byte `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
-	// Of a member of a sorted set.
+	// The score of a sorted set member.
 	Score float64 `protobuf:"fixed64,3,opt,name=score,proto3" json:"score,omitempty"`
-	// When the field of a hash ceases to exist; not set: never.
+	// When the hash field expires. Unset if it has no TTL.
 	ExpireTime *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=expire_time,json=expireTime,proto3" json:"expire_time,omitempty"`
-	// Of an entry of a stream, each with a name and a value.
+	// The fields of a stream entry, each with a name and a value.
 	Fields        []*Element `protobuf:"bytes,5,rep,name=fields,proto3" json:"fields,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -490,7 +488,7 @@ type GetRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Key         []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Consistency Consistency            `protobuf:"varint,2,opt,name=consistency,proto3,enum=kv.v1.Consistency" json:"consistency,omitempty"`
-	// In which of the databases 0 to 15 the key is.
+	// The database number, from 0 to 15.
 	Database      uint32 `protobuf:"varint,3,opt,name=database,proto3" json:"database,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -549,7 +547,7 @@ func (x *GetRequest) GetDatabase() uint32 {
 
 type GetResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Not set, in the results of a Batch, when there is no such key.
+	// In the results of a Batch, unset if the key does not exist.
 	Item          *KeyValue `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -596,19 +594,19 @@ type PutRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Value []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
-	// How long the key lives, a millisecond at least; not set: for ever.
+	// The key's time to live, at least 1 ms. If unset, the key does not expire.
 	Ttl *durationpb.Duration `protobuf:"bytes,3,opt,name=ttl,proto3" json:"ttl,omitempty"`
-	// Keeps the expiry time that the key has.
+	// Keep the key's current TTL.
 	KeepTtl bool `protobuf:"varint,4,opt,name=keep_ttl,json=keepTtl,proto3" json:"keep_ttl,omitempty"`
-	// Puts only if the key has this version.
+	// Write only if the key has this version.
 	IfVersion *uint64 `protobuf:"varint,5,opt,name=if_version,json=ifVersion,proto3,oneof" json:"if_version,omitempty"`
-	// Puts only if there is no such key.
+	// Write only if the key does not exist.
 	IfAbsent bool `protobuf:"varint,6,opt,name=if_absent,json=ifAbsent,proto3" json:"if_absent,omitempty"`
-	// Asks for what the key held before.
+	// Return the previous value.
 	ReturnPrevious bool `protobuf:"varint,7,opt,name=return_previous,json=returnPrevious,proto3" json:"return_previous,omitempty"`
-	// Executes the write once, however often it is sent; not set: each time.
+	// If set, retries with the same idempotency key do not execute the write again.
 	IdempotencyKey string `protobuf:"bytes,8,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
-	// In which of the databases 0 to 15 the key is.
+	// The database number, from 0 to 15.
 	Database      uint32 `protobuf:"varint,9,opt,name=database,proto3" json:"database,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -711,7 +709,7 @@ type PutResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The version of the new value.
 	Version uint64 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
-	// What the key held before, if that was asked for and there was something.
+	// The previous value, if it was requested and the key existed.
 	Previous      *KeyValue `protobuf:"bytes,2,opt,name=previous,proto3" json:"previous,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -764,13 +762,13 @@ func (x *PutResponse) GetPrevious() *KeyValue {
 type DeleteRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// Deletes only if the key has this version.
+	// Delete only if the key has this version.
 	IfVersion *uint64 `protobuf:"varint,2,opt,name=if_version,json=ifVersion,proto3,oneof" json:"if_version,omitempty"`
-	// Asks for what the key held before.
+	// Return the previous value.
 	ReturnPrevious bool `protobuf:"varint,3,opt,name=return_previous,json=returnPrevious,proto3" json:"return_previous,omitempty"`
-	// Executes the write once, however often it is sent; not set: each time.
+	// If set, retries with the same idempotency key do not execute the write again.
 	IdempotencyKey string `protobuf:"bytes,4,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
-	// In which of the databases 0 to 15 the key is.
+	// The database number, from 0 to 15.
 	Database      uint32 `protobuf:"varint,5,opt,name=database,proto3" json:"database,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -843,9 +841,9 @@ func (x *DeleteRequest) GetDatabase() uint32 {
 
 type DeleteResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Whether there was such a key.
+	// Whether the key existed.
 	Deleted bool `protobuf:"varint,1,opt,name=deleted,proto3" json:"deleted,omitempty"`
-	// What the key held before, if that was asked for and there was something.
+	// The previous value, if it was requested and the key existed.
 	Previous      *KeyValue `protobuf:"bytes,2,opt,name=previous,proto3" json:"previous,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -898,11 +896,11 @@ func (x *DeleteResponse) GetPrevious() *KeyValue {
 type IncrementRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// What to add; it may be negative. Not set: 1.
+	// The amount to add, which may be negative. Defaults to 1.
 	Delta *int64 `protobuf:"varint,2,opt,name=delta,proto3,oneof" json:"delta,omitempty"`
-	// Executes the write once, however often it is sent; not set: each time.
+	// If set, retries with the same idempotency key do not execute the write again.
 	IdempotencyKey string `protobuf:"bytes,3,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
-	// In which of the databases 0 to 15 the key is.
+	// The database number, from 0 to 15.
 	Database      uint32 `protobuf:"varint,4,opt,name=database,proto3" json:"database,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -968,7 +966,7 @@ func (x *IncrementRequest) GetDatabase() uint32 {
 
 type IncrementResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The sum.
+	// The value after the increment.
 	Value int64 `protobuf:"varint,1,opt,name=value,proto3" json:"value,omitempty"`
 	// The version of the new value.
 	Version       uint64 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
@@ -1023,16 +1021,17 @@ func (x *IncrementResponse) GetVersion() uint64 {
 type GetElementsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// Only the elements with these names, up to 10,000; those that are not there are left out.
+	// Return only the elements with these names (up to 10,000). Names that do not exist are skipped.
 	Names [][]byte `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`
-	// Of a list or a sorted set: begins with this element, from 0; a negative number counts from the end.
+	// For lists and sorted sets, the zero-based index of the first element. A negative index counts from the
+	// end.
 	Start int64 `protobuf:"varint,3,opt,name=start,proto3" json:"start,omitempty"`
-	// Returns at most so many; 0: a page.
+	// The maximum number of elements to return. 0 returns a full page.
 	Limit uint32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
-	// Goes on after an earlier page of the same request, which had this token.
+	// The page_token of the previous response to the same request.
 	PageToken   []byte      `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	Consistency Consistency `protobuf:"varint,6,opt,name=consistency,proto3,enum=kv.v1.Consistency" json:"consistency,omitempty"`
-	// In which of the databases 0 to 15 the key is.
+	// The database number, from 0 to 15.
 	Database      uint32 `protobuf:"varint,7,opt,name=database,proto3" json:"database,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1120,16 +1119,16 @@ func (x *GetElementsRequest) GetDatabase() uint32 {
 type GetElementsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Type  Type                   `protobuf:"varint,1,opt,name=type,proto3,enum=kv.v1.Type" json:"type,omitempty"`
-	// Of the key. If it is the same for all pages, nothing has changed between them.
+	// The version of the key. If all pages have the same version, the key did not change between them.
 	Version uint64 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
-	// When the key ceases to exist; not set: never.
+	// When the key expires. Unset if it has no TTL.
 	ExpireTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=expire_time,json=expireTime,proto3" json:"expire_time,omitempty"`
-	// How many elements the key has.
+	// The total number of elements in the collection.
 	Length uint64 `protobuf:"varint,4,opt,name=length,proto3" json:"length,omitempty"`
-	// Up to 1,000, and about 1 MiB. If the key changes between two pages, fields and members that are there
-	// all the time come once; in lists and sorted sets the places may have moved.
+	// Up to 1,000 elements and about 1 MiB. If the key changes between pages, fields and members that exist
+	// throughout are returned once, but indexes in lists and sorted sets may shift.
 	Elements []*Element `protobuf:"bytes,5,rep,name=elements,proto3" json:"elements,omitempty"`
-	// Goes on after these elements; empty when they were the last.
+	// The token for the next page. Empty on the last page.
 	PageToken     []byte `protobuf:"bytes,6,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1210,28 +1209,29 @@ func (x *GetElementsResponse) GetPageToken() []byte {
 type PutElementsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// What the key holds, or will if there is no such key: no string.
+	// The type of the collection, which is created if it does not exist. Must not be TYPE_STRING.
 	Type Type `protobuf:"varint,2,opt,name=type,proto3,enum=kv.v1.Type" json:"type,omitempty"`
-	// 1 to 10,000. Those with names take the place of others of the same name.
+	// From 1 to 10,000 elements. A named element replaces an existing one with the same name.
 	Elements []*Element `protobuf:"bytes,3,rep,name=elements,proto3" json:"elements,omitempty"`
-	// Leaves nothing of what the key held, whatever its type was.
+	// Discard the key's current value first, whatever its type.
 	Replace bool `protobuf:"varint,4,opt,name=replace,proto3" json:"replace,omitempty"`
-	// Where a list gets them. Not set: after the last element.
+	// The position in a list. By default, elements are appended.
 	//
 	// Types that are valid to be assigned to Place:
 	//
 	//	*PutElementsRequest_Before
 	//	*PutElementsRequest_At
 	Place isPutElementsRequest_Place `protobuf_oneof:"place"`
-	// How long the key lives from now on, a millisecond at least; not set: as before, or for ever.
+	// The key's new time to live, at least 1 ms. If unset, an existing key keeps its TTL and a new key does not
+	// expire.
 	Ttl *durationpb.Duration `protobuf:"bytes,7,opt,name=ttl,proto3" json:"ttl,omitempty"`
-	// Puts only if the key has this version.
+	// Write only if the key has this version.
 	IfVersion *uint64 `protobuf:"varint,8,opt,name=if_version,json=ifVersion,proto3,oneof" json:"if_version,omitempty"`
-	// Puts only if there is no such key.
+	// Write only if the key does not exist.
 	IfAbsent bool `protobuf:"varint,9,opt,name=if_absent,json=ifAbsent,proto3" json:"if_absent,omitempty"`
-	// Executes the write once, however often it is sent; not set: each time.
+	// If set, retries with the same idempotency key do not execute the write again.
 	IdempotencyKey string `protobuf:"bytes,10,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
-	// In which of the databases 0 to 15 the key is.
+	// The database number, from 0 to 15.
 	Database      uint32 `protobuf:"varint,11,opt,name=database,proto3" json:"database,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1360,12 +1360,12 @@ type isPutElementsRequest_Place interface {
 }
 
 type PutElementsRequest_Before struct {
-	// Before this element, from 0; a negative number counts from the end.
+	// Insert before this zero-based index. A negative index counts from the end.
 	Before int64 `protobuf:"varint,5,opt,name=before,proto3,oneof"`
 }
 
 type PutElementsRequest_At struct {
-	// In the place of those that are there, from this one on.
+	// Overwrite the elements starting at this index.
 	At int64 `protobuf:"varint,6,opt,name=at,proto3,oneof"`
 }
 
@@ -1375,11 +1375,11 @@ func (*PutElementsRequest_At) isPutElementsRequest_Place() {}
 
 type PutElementsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The version that the key has now.
+	// The new version of the key.
 	Version uint64 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
-	// How many of the elements are new.
+	// The number of elements that did not exist before.
 	Added uint64 `protobuf:"varint,2,opt,name=added,proto3" json:"added,omitempty"`
-	// How many elements the key has now.
+	// The number of elements after the write.
 	Length        uint64 `protobuf:"varint,3,opt,name=length,proto3" json:"length,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1441,17 +1441,19 @@ type DeleteElementsRequest struct {
 	Key   []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	// The fields or members to delete, up to 10,000.
 	Names [][]byte `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`
-	// Of a list or a sorted set: deletes from this element on, from 0; a negative number counts from the end.
+	// For lists and sorted sets, the zero-based index of the first element to delete. A negative index counts
+	// from the end.
 	Start *int64 `protobuf:"varint,3,opt,name=start,proto3,oneof" json:"start,omitempty"`
-	// How many to delete from there, up to 10,000; 0: one.
+	// The number of elements to delete from start, up to 10,000. 0 deletes one.
 	Count uint32 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`
-	// Asks for the elements. Those that do not fit into 1 MiB then stay, or with an idempotency key into 64 KiB.
+	// Return the deleted elements. The call then deletes only as many as fit in 1 MiB, or in 64 KiB if it has
+	// an idempotency key.
 	ReturnElements bool `protobuf:"varint,5,opt,name=return_elements,json=returnElements,proto3" json:"return_elements,omitempty"`
-	// Deletes only if the key has this version.
+	// Delete only if the key has this version.
 	IfVersion *uint64 `protobuf:"varint,6,opt,name=if_version,json=ifVersion,proto3,oneof" json:"if_version,omitempty"`
-	// Executes the write once, however often it is sent; not set: each time.
+	// If set, retries with the same idempotency key do not execute the write again.
 	IdempotencyKey string `protobuf:"bytes,7,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
-	// In which of the databases 0 to 15 the key is.
+	// The database number, from 0 to 15.
 	Database      uint32 `protobuf:"varint,8,opt,name=database,proto3" json:"database,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1545,15 +1547,15 @@ func (x *DeleteElementsRequest) GetDatabase() uint32 {
 
 type DeleteElementsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How many were there, and are gone.
+	// The number of elements deleted.
 	Deleted uint64 `protobuf:"varint,1,opt,name=deleted,proto3" json:"deleted,omitempty"`
-	// Those, if they were asked for.
+	// The deleted elements, if requested.
 	Elements []*Element `protobuf:"bytes,2,rep,name=elements,proto3" json:"elements,omitempty"`
-	// How many elements the key still has; 0: it is gone.
+	// The number of remaining elements. If it is 0, the key no longer exists.
 	Length uint64 `protobuf:"varint,3,opt,name=length,proto3" json:"length,omitempty"`
-	// The version that the key has now.
+	// The new version of the key.
 	Version uint64 `protobuf:"varint,4,opt,name=version,proto3" json:"version,omitempty"`
-	// What the key holds, or held.
+	// The type of the collection, even if the call deleted the key.
 	Type          Type `protobuf:"varint,5,opt,name=type,proto3,enum=kv.v1.Type" json:"type,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1627,18 +1629,18 @@ func (x *DeleteElementsResponse) GetType() Type {
 type IncrementElementRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// The field of a hash or the member of a sorted set.
+	// The hash field or sorted set member.
 	Name []byte `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// What to add; it may be negative. It also says what the key holds.
+	// The amount to add, which may be negative. The choice of field determines the type of the key.
 	//
 	// Types that are valid to be assigned to By:
 	//
 	//	*IncrementElementRequest_Delta
 	//	*IncrementElementRequest_Score
 	By isIncrementElementRequest_By `protobuf_oneof:"by"`
-	// Executes the write once, however often it is sent; not set: each time.
+	// If set, retries with the same idempotency key do not execute the write again.
 	IdempotencyKey string `protobuf:"bytes,5,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
-	// In which of the databases 0 to 15 the key is.
+	// The database number, from 0 to 15.
 	Database      uint32 `protobuf:"varint,6,opt,name=database,proto3" json:"database,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1732,12 +1734,12 @@ type isIncrementElementRequest_By interface {
 }
 
 type IncrementElementRequest_Delta struct {
-	// To a decimal integer in a hash.
+	// The amount to add to a decimal integer in a hash.
 	Delta int64 `protobuf:"varint,3,opt,name=delta,proto3,oneof"`
 }
 
 type IncrementElementRequest_Score struct {
-	// To the score of a member of a sorted set.
+	// The amount to add to the score of a sorted set member.
 	Score float64 `protobuf:"fixed64,4,opt,name=score,proto3,oneof"`
 }
 
@@ -1747,9 +1749,9 @@ func (*IncrementElementRequest_Score) isIncrementElementRequest_By() {}
 
 type IncrementElementResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The element as it is now.
+	// The element after the increment.
 	Element *Element `protobuf:"bytes,1,opt,name=element,proto3" json:"element,omitempty"`
-	// The version that the key has now.
+	// The new version of the key.
 	Version       uint64 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1799,8 +1801,8 @@ func (x *IncrementElementResponse) GetVersion() uint64 {
 	return 0
 }
 
-// Operation is one step of a Batch. The requests mean what they mean alone, but have no
-// idempotency key of their own.
+// Operation is one operation of a Batch. It behaves like the corresponding call, but cannot have its own
+// idempotency key.
 type Operation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Operation:
@@ -1917,16 +1919,15 @@ func (*Operation_Increment) isOperation_Operation() {}
 
 type BatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Up to 10,000. Those on one key are executed in this order.
+	// Up to 10,000 operations. Operations on the same key are executed in order.
 	Operations []*Operation `protobuf:"bytes,1,rep,name=operations,proto3" json:"operations,omitempty"`
-	// All operations are executed at one moment, or none: when a condition is not met
-	// or a value is no integer the call fails and nothing has changed.
+	// Execute all operations atomically, or none. If a condition is not met or an incremented value is not an
+	// integer, the call fails and changes nothing.
 	Atomic bool `protobuf:"varint,2,opt,name=atomic,proto3" json:"atomic,omitempty"`
-	// Executes the operations once, however often they are sent. What could not be executed
-	// yet when the batch is sent again is executed then. Partitions of which the batch only
-	// reads are read again.
+	// If set, a retry with the same idempotency key executes only the operations that have not been executed
+	// yet. Partitions that the batch only reads are read again.
 	IdempotencyKey string `protobuf:"bytes,3,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
-	// In which of the databases 0 to 15 the keys are whose operation names none, or 0.
+	// The database, from 0 to 15, for operations whose own database field is unset or 0.
 	Database      uint32 `protobuf:"varint,4,opt,name=database,proto3" json:"database,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1992,10 +1993,10 @@ func (x *BatchRequest) GetDatabase() uint32 {
 
 type BatchResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// All operations were executed at one moment: it was asked for, or all keys happen
-	// to lie in one partition. Otherwise each stands for itself.
+	// Whether the batch was executed atomically, either on request or because all its keys are in one
+	// partition. Otherwise, the operations were executed independently.
 	Atomic bool `protobuf:"varint,1,opt,name=atomic,proto3" json:"atomic,omitempty"`
-	// One for each operation, in the same order.
+	// One result per operation, in request order.
 	Results       []*OperationResult `protobuf:"bytes,2,rep,name=results,proto3" json:"results,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2045,7 +2046,7 @@ func (x *BatchResponse) GetResults() []*OperationResult {
 	return nil
 }
 
-// OperationResult is what became of one operation.
+// OperationResult is the result of one operation of a Batch.
 type OperationResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Result:
@@ -2163,7 +2164,7 @@ type OperationResult_Increment struct {
 }
 
 type OperationResult_Error struct {
-	// It failed, and others may not have.
+	// This operation failed. Others in the batch may have succeeded.
 	Error *OperationError `protobuf:"bytes,5,opt,name=error,proto3,oneof"`
 }
 
@@ -2177,10 +2178,10 @@ func (*OperationResult_Increment) isOperationResult_Result() {}
 
 func (*OperationResult_Error) isOperationResult_Result() {}
 
-// OperationError says why one operation of a Batch failed.
+// OperationError describes why one operation of a Batch failed.
 type OperationError struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The code that the call would have failed with alone, such as failed_precondition.
+	// The error code of the corresponding call, such as failed_precondition.
 	Code          string       `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
 	Message       string       `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	Detail        *ErrorDetail `protobuf:"bytes,3,opt,name=detail,proto3" json:"detail,omitempty"`
@@ -2241,14 +2242,14 @@ func (x *OperationError) GetDetail() *ErrorDetail {
 
 type ScanRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Only keys that begin with this.
+	// Return only keys with this prefix.
 	Prefix []byte `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
-	// Goes on where an earlier Scan or Dump with the same prefix stopped.
+	// Resume an earlier Scan or Dump with the same prefix.
 	PageToken []byte `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// Ends the stream when so many keys were sent. 0: all.
+	// The maximum number of keys to return. 0 means no limit.
 	Limit       uint64      `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	Consistency Consistency `protobuf:"varint,4,opt,name=consistency,proto3,enum=kv.v1.Consistency" json:"consistency,omitempty"`
-	// Of which of the databases 0 to 15.
+	// The database number, from 0 to 15.
 	Database      uint32 `protobuf:"varint,5,opt,name=database,proto3" json:"database,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2321,9 +2322,9 @@ func (x *ScanRequest) GetDatabase() uint32 {
 
 type ScanResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Without values.
+	// The keys, without values.
 	Items []*KeyValue `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
-	// Goes on after these items; empty when they were the last.
+	// The token for resuming after these items. Empty when the scan is complete.
 	PageToken     []byte `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2375,7 +2376,7 @@ func (x *ScanResponse) GetPageToken() []byte {
 
 type SizeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Of which of the databases 0 to 15.
+	// The database number, from 0 to 15.
 	Database      uint32 `protobuf:"varint,1,opt,name=database,proto3" json:"database,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2420,7 +2421,7 @@ func (x *SizeRequest) GetDatabase() uint32 {
 
 type SizeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Keys that have expired count until they are deleted, a moment later.
+	// The number of keys. Expired keys are counted until they are deleted, shortly after they expire.
 	Keys          uint64 `protobuf:"varint,1,opt,name=keys,proto3" json:"keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2465,17 +2466,17 @@ func (x *SizeResponse) GetKeys() uint64 {
 
 type DumpRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Only keys that begin with this.
+	// Return only keys with this prefix.
 	Prefix []byte `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
-	// Goes on where an earlier Scan or Dump with the same prefix stopped.
+	// Resume an earlier Scan or Dump with the same prefix.
 	PageToken []byte `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// As in ScanRequest.
+	// The maximum number of keys to return. 0 means no limit.
 	Limit       uint64      `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	Consistency Consistency `protobuf:"varint,4,opt,name=consistency,proto3,enum=kv.v1.Consistency" json:"consistency,omitempty"`
-	// Also dumps hashes, lists, sets and sorted sets, with their elements. Without it Dump fails at the first
-	// of them, since programs that know only strings would take it for an empty one.
+	// Include collections and their elements. Without this, Dump fails at the first collection, because a
+	// client that supports only strings would mistake it for an empty string.
 	WithElements bool `protobuf:"varint,5,opt,name=with_elements,json=withElements,proto3" json:"with_elements,omitempty"`
-	// Of which of the databases 0 to 15.
+	// The database number, from 0 to 15.
 	Database      uint32 `protobuf:"varint,6,opt,name=database,proto3" json:"database,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2556,7 +2557,7 @@ func (x *DumpRequest) GetDatabase() uint32 {
 type DumpResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Items []*KeyValue            `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
-	// Goes on after these items; empty when they were the last.
+	// The token for resuming after these items. Empty when the dump is complete.
 	PageToken     []byte `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2613,16 +2614,16 @@ type WatchRequest struct {
 	//	*WatchRequest_Key
 	//	*WatchRequest_Prefix
 	Target isWatchRequest_Target `protobuf_oneof:"target"`
-	// Where to begin. Not set: now.
+	// Where to start. By default, the watch starts with the next change.
 	//
 	// Types that are valid to be assigned to Start:
 	//
 	//	*WatchRequest_AfterVersion
 	//	*WatchRequest_ResumeToken
 	Start isWatchRequest_Start `protobuf_oneof:"start"`
-	// How often to send a message when nothing changes, 100 ms at least; not set: 5 s.
+	// The interval between heartbeats while nothing changes, at least 100 ms. Defaults to 5 s.
 	Heartbeat *durationpb.Duration `protobuf:"bytes,5,opt,name=heartbeat,proto3" json:"heartbeat,omitempty"`
-	// Of which of the databases 0 to 15.
+	// The database number, from 0 to 15.
 	Database      uint32 `protobuf:"varint,6,opt,name=database,proto3" json:"database,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2727,12 +2728,12 @@ type isWatchRequest_Target interface {
 }
 
 type WatchRequest_Key struct {
-	// Only this key.
+	// Watch this key.
 	Key []byte `protobuf:"bytes,1,opt,name=key,proto3,oneof"`
 }
 
 type WatchRequest_Prefix struct {
-	// All keys that begin with this; empty: all keys.
+	// Watch all keys with this prefix. An empty prefix matches every key.
 	Prefix []byte `protobuf:"bytes,2,opt,name=prefix,proto3,oneof"`
 }
 
@@ -2745,12 +2746,12 @@ type isWatchRequest_Start interface {
 }
 
 type WatchRequest_AfterVersion struct {
-	// After the change that gave the key this version; only for a key.
+	// Start after the change that created this version. Valid only when watching a single key.
 	AfterVersion uint64 `protobuf:"varint,3,opt,name=after_version,json=afterVersion,proto3,oneof"`
 }
 
 type WatchRequest_ResumeToken struct {
-	// After the message that had this token, of a watch of the same key or prefix.
+	// Resume after the response with this token, from a watch of the same key or prefix.
 	ResumeToken []byte `protobuf:"bytes,4,opt,name=resume_token,json=resumeToken,proto3,oneof"`
 }
 
@@ -2760,9 +2761,9 @@ func (*WatchRequest_ResumeToken) isWatchRequest_Start() {}
 
 type WatchResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// None: the watch is alive, and nothing has changed. The first message has none.
+	// The changes. Empty in a heartbeat and in the first response.
 	Events []*Event `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
-	// Goes on after this message. Everything up to there was sent.
+	// The token for resuming after this response. All earlier changes have been sent.
 	ResumeToken   []byte `protobuf:"bytes,2,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2817,12 +2818,12 @@ type Event struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Kind      Event_Kind             `protobuf:"varint,1,opt,name=kind,proto3,enum=kv.v1.Event_Kind" json:"kind,omitempty"`
 	Partition uint32                 `protobuf:"varint,2,opt,name=partition,proto3" json:"partition,omitempty"`
-	// The partition's revision that the change made; of a Put it is the version.
+	// The partition's revision after the change. For KIND_PUT, this is the key's new version.
 	Revision uint64 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
-	// The key, and for a Put its value.
+	// The key and, for KIND_PUT, its value.
 	Item *KeyValue `protobuf:"bytes,4,opt,name=item,proto3" json:"item,omitempty"`
-	// The value was too long to be kept for watches: get it. Of elements it is also set if there are many, or
-	// if the key has changed again.
+	// The event does not include the value; read the key to get it. This happens if the value is too large to
+	// retain for watches, or if a collection has many elements or has changed again since.
 	ValueOmitted  bool `protobuf:"varint,5,opt,name=value_omitted,json=valueOmitted,proto3" json:"value_omitted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2931,23 +2932,24 @@ func (*ClusterRequest) Descriptor() ([]byte, []int) {
 
 type ClusterResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Random, made with the cluster.
+	// A random ID assigned when the cluster was created.
 	ClusterId string `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	// The version of the ring's membership.
 	Epoch uint64 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	// The version of the map; every epoch is a new map.
+	// The version of the cluster map. Every new epoch also has a new map revision.
 	MapRevision       uint64    `protobuf:"varint,3,opt,name=map_revision,json=mapRevision,proto3" json:"map_revision,omitempty"`
 	ReplicationFactor uint32    `protobuf:"varint,4,opt,name=replication_factor,json=replicationFactor,proto3" json:"replication_factor,omitempty"`
 	VirtualNodes      uint32    `protobuf:"varint,5,opt,name=virtual_nodes,json=virtualNodes,proto3" json:"virtual_nodes,omitempty"`
 	Members           []*Member `protobuf:"bytes,6,rep,name=members,proto3" json:"members,omitempty"`
-	// By number. Partition p has the slots from p*16384/n on, of n partitions.
+	// The partitions, indexed by partition number. first_slot and last_slot give the range of each.
 	Partitions []*Partition `protobuf:"bytes,7,rep,name=partitions,proto3" json:"partitions,omitempty"`
-	// The node that answered.
+	// The node that served this request.
 	NodeId string `protobuf:"bytes,8,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	// How many databases there are. Where it is 0 or 1, not all nodes know them yet; older ones take each request for
-	// one about database 0.
+	// The number of databases. 0 or 1 means that some nodes do not support multiple databases yet; those nodes
+	// apply every request to database 0.
 	Databases uint32 `protobuf:"varint,9,opt,name=databases,proto3" json:"databases,omitempty"`
-	// Whether database 0 lies in one partition, as all others do. Otherwise it is spread over all partitions.
+	// Whether database 0 is a single-partition database, like all others. If false, it is spread across all
+	// partitions.
 	WholeDatabases bool `protobuf:"varint,10,opt,name=whole_databases,json=wholeDatabases,proto3" json:"whole_databases,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -3057,16 +3059,16 @@ func (x *ClusterResponse) GetWholeDatabases() bool {
 type Member struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// Its seat: the name of a pod, or n1 in a local cluster.
+	// The node's name: its pod name, or a name such as n1 in a local cluster.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// Active, Leaving or Lost.
 	State string `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
 	Zone  string `protobuf:"bytes,4,opt,name=zone,proto3" json:"zone,omitempty"`
-	// Where it serves this API, as host:port.
+	// The host:port of this API.
 	HttpAddress string `protobuf:"bytes,5,opt,name=http_address,json=httpAddress,proto3" json:"http_address,omitempty"`
-	// Where it serves Redis clients.
+	// The host:port for Redis clients.
 	RespAddress string `protobuf:"bytes,6,opt,name=resp_address,json=respAddress,proto3" json:"resp_address,omitempty"`
-	// Where it serves Redis Cluster clients.
+	// The host:port for Redis Cluster clients.
 	ClusterAddress string `protobuf:"bytes,7,opt,name=cluster_address,json=clusterAddress,proto3" json:"cluster_address,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -3151,16 +3153,16 @@ func (x *Member) GetClusterAddress() string {
 	return ""
 }
 
-// Partition is a run of neighbouring slots.
+// Partition is a contiguous range of hash slots.
 type Partition struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	FirstSlot uint32                 `protobuf:"varint,1,opt,name=first_slot,json=firstSlot,proto3" json:"first_slot,omitempty"`
 	LastSlot  uint32                 `protobuf:"varint,2,opt,name=last_slot,json=lastSlot,proto3" json:"last_slot,omitempty"`
-	// The node that leads; empty during an election.
+	// The ID of the leader's node. Empty during an election.
 	Leader string `protobuf:"bytes,3,opt,name=leader,proto3" json:"leader,omitempty"`
-	// The nodes whose copies count for a majority; empty until a leader was heard of.
+	// The nodes with voting replicas. Empty until the serving node has heard from a leader.
 	Voters []string `protobuf:"bytes,4,rep,name=voters,proto3" json:"voters,omitempty"`
-	// The nodes that the ring prefers for it, best first.
+	// The nodes that the ring assigns to this partition, in order of preference.
 	Preferred     []string `protobuf:"bytes,5,rep,name=preferred,proto3" json:"preferred,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3235,15 +3237,16 @@ func (x *Partition) GetPreferred() []string {
 type ErrorDetail struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Reason Reason                 `protobuf:"varint,1,opt,name=reason,proto3,enum=kv.v1.Reason" json:"reason,omitempty"`
-	// The version that the key has when a condition is not met; 0: there is no such key.
+	// If a condition is not met, the key's current version, or 0 if the key does not exist.
 	CurrentVersion uint64 `protobuf:"varint,2,opt,name=current_version,json=currentVersion,proto3" json:"current_version,omitempty"`
-	// Which operation of an atomic Batch failed, from 0.
+	// The zero-based index of the operation that failed in an atomic Batch.
 	Operation uint32 `protobuf:"varint,3,opt,name=operation,proto3" json:"operation,omitempty"`
-	// The oldest revision that is kept, when the one asked for is not, and its partition.
+	// For COMPACTED, the oldest revision that the partition still retains.
 	OldestRevision uint64 `protobuf:"varint,4,opt,name=oldest_revision,json=oldestRevision,proto3" json:"oldest_revision,omitempty"`
-	Partition      uint32 `protobuf:"varint,5,opt,name=partition,proto3" json:"partition,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// For COMPACTED, the partition that no longer has the requested revision.
+	Partition     uint32 `protobuf:"varint,5,opt,name=partition,proto3" json:"partition,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ErrorDetail) Reset() {

@@ -9,47 +9,52 @@ components:
               code:
                 type: string
               currentVersion:
-                description: 'When a condition is not met; 0: no such key.'
+                description: If a condition is not met, the key's current version,
+                  or 0 if the key does not exist.
                 type: integer
               etag:
-                description: That version as If-Match takes it.
+                description: The current version as an ETag, for use in If-Match.
                 type: string
               message:
                 type: string
               reason:
                 type: string
             type: object
-      description: '400: the message says what is wrong. 401: log in, or the login
-        is wrong. 403: the user may not do this. 404: no such key. 409: a write may
-        have been executed or not; without an idempotency key look before sending
-        it again. 412: the condition is not met. 422: the sum does not fit, or the
-        idempotency key has been used for another write. 503: certainly not executed;
-        send it again. 507: memory or a volume is full.'
+      description: |
+        - 400: The request is invalid. The message gives details.
+        - 401: Credentials are missing or wrong.
+        - 403: The user lacks permission.
+        - 404: The key does not exist.
+        - 409: The write may or may not have been executed. Without an idempotency key, check its effect before retrying.
+        - 412: A condition is not met, or the key has the wrong type.
+        - 422: The result overflows 64 bits, or the idempotency key was already used for a different write.
+        - 503: The request was not executed and is safe to retry.
+        - 507: The memory limit is reached or a volume is full.
   schemas:
     backupProgress:
-      description: A backup that is being made or read back.
+      description: The progress of a running backup or verification.
       properties:
         done:
-          description: Bytes of keys and values.
+          description: The bytes of keys and values processed so far.
           type: integer
         name:
           type: string
         started:
           type: integer
         total:
-          description: '0: not known yet.'
+          description: The total number of bytes, or 0 if not yet known.
           type: integer
         verifying:
-          description: It is being read back.
+          description: Whether this is a verification.
           type: boolean
       type: object
     changedElements:
       properties:
         added:
-          description: How many elements are new.
+          description: The number of elements that did not exist before.
           type: integer
         deleted:
-          description: How many were there, and are gone.
+          description: The number of elements deleted.
           type: integer
         element:
           $ref: '#/components/schemas/element'
@@ -58,10 +63,10 @@ components:
             $ref: '#/components/schemas/element'
           type: array
         etag:
-          description: The version as If-Match takes it.
+          description: The version as an ETag, for use in If-Match.
           type: string
         length:
-          description: How many elements the key has now.
+          description: The number of elements after the change.
           type: integer
         version:
           format: uint64
@@ -74,7 +79,7 @@ components:
             $ref: '#/components/schemas/element'
           type: array
         etag:
-          description: The version as If-Match takes it.
+          description: The version as an ETag, for use in If-Match.
           type: string
         expires:
           format: date-time
@@ -82,16 +87,16 @@ components:
         key:
           type: string
         keyBase64:
-          description: The key, if it is not valid UTF-8.
+          description: The key in base64, if it is not valid UTF-8.
           type: string
         length:
-          description: How many elements the key has.
+          description: The total number of elements in the collection.
           type: integer
         page:
-          description: 'Goes on after these elements; missing: they were the last.'
+          description: The token for the next page. Absent on the last page.
           type: string
         type:
-          description: Streams can only be read and deleted here.
+          description: This API can read and delete streams, but not write them.
           enum:
           - hash
           - list
@@ -105,10 +110,10 @@ components:
       - elements
       type: object
     connect.Error:
-      description: An error of the Connect protocol.
+      description: A Connect protocol error.
       properties:
         code:
-          description: Such as not_found or unavailable.
+          description: The error code, such as not_found.
           type: string
         details:
           items:
@@ -116,10 +121,10 @@ components:
               debug:
                 description: The detail as JSON.
               type:
-                description: The full name of the detail's message.
+                description: The fully qualified name of the detail's message type.
                 type: string
               value:
-                description: The detail in protobuf's binary form, as base64.
+                description: The detail as base64-encoded binary protobuf.
                 type: string
             type: object
           type: array
@@ -141,7 +146,7 @@ components:
             type: object
           type: array
         entriesRead:
-          description: Missing if it is unknown.
+          description: Absent if unknown.
           type: integer
         lastDeliveredId:
           type: string
@@ -169,51 +174,52 @@ components:
     element:
       properties:
         expires:
-          description: 'When the field of a hash ceases to exist; missing: never.'
+          description: When the hash field expires. Absent if it has no TTL.
           format: date-time
           type: string
         fields:
-          description: Of an entry of a stream, each with a name and a value.
+          description: The fields of a stream entry, each with a name and a value.
           items:
             $ref: '#/components/schemas/element'
           type: array
         name:
-          description: The field of a hash, or the member of a set or a sorted set.
+          description: The hash field, the set or sorted set member, or the stream
+            entry ID.
           type: string
         nameBase64:
-          description: The name, if it is not valid UTF-8.
+          description: The name in base64, if it is not valid UTF-8.
           type: string
         score:
-          description: 'Of a member of a sorted set: a number, inf or -inf.'
+          description: 'The score of a sorted set member: a number, inf or -inf.'
           type:
           - number
           - string
         value:
-          description: What the field holds, or the element of a list.
+          description: The value of a hash field or list element.
           type: string
         valueBase64:
-          description: The value, if it is not valid UTF-8.
+          description: The value in base64, if it is not valid UTF-8.
           type: string
       type: object
     kv.v1.BatchRequest:
       properties:
         atomic:
           description: |-
-            All operations are executed at one moment, or none: when a condition is not met
-            or a value is no integer the call fails and nothing has changed.
+            Execute all operations atomically, or none. If a condition is not met or an incremented value is not an
+            integer, the call fails and changes nothing.
           type: boolean
         database:
-          description: In which of the databases 0 to 15 the keys are whose operation
-            names none, or 0.
+          description: The database, from 0 to 15, for operations whose own database
+            field is unset or 0.
           type: integer
         idempotencyKey:
           description: |-
-            Executes the operations once, however often they are sent. What could not be executed
-            yet when the batch is sent again is executed then. Partitions of which the batch only
-            reads are read again.
+            If set, a retry with the same idempotency key executes only the operations that have not been executed
+            yet. Partitions that the batch only reads are read again.
           type: string
         operations:
-          description: Up to 10,000. Those on one key are executed in this order.
+          description: Up to 10,000 operations. Operations on the same key are executed
+            in order.
           items:
             $ref: '#/components/schemas/kv.v1.Operation'
           type: array
@@ -222,11 +228,11 @@ components:
       properties:
         atomic:
           description: |-
-            All operations were executed at one moment: it was asked for, or all keys happen
-            to lie in one partition. Otherwise each stands for itself.
+            Whether the batch was executed atomically, either on request or because all its keys are in one
+            partition. Otherwise, the operations were executed independently.
           type: boolean
         results:
-          description: One for each operation, in the same order.
+          description: One result per operation, in request order.
           items:
             $ref: '#/components/schemas/kv.v1.OperationResult'
           type: array
@@ -237,12 +243,12 @@ components:
     kv.v1.ClusterResponse:
       properties:
         clusterId:
-          description: Random, made with the cluster.
+          description: A random ID assigned when the cluster was created.
           type: string
         databases:
           description: |-
-            How many databases there are. Where it is 0 or 1, not all nodes know them yet; older ones take each request for
-            one about database 0.
+            The number of databases. 0 or 1 means that some nodes do not support multiple databases yet; those nodes
+            apply every request to database 0.
           type: integer
         epoch:
           description: The version of the ring's membership.
@@ -251,7 +257,8 @@ components:
           - string
           - integer
         mapRevision:
-          description: The version of the map; every epoch is a new map.
+          description: The version of the cluster map. Every new epoch also has a
+            new map revision.
           format: uint64
           type:
           - string
@@ -261,11 +268,11 @@ components:
             $ref: '#/components/schemas/kv.v1.Member'
           type: array
         nodeId:
-          description: The node that answered.
+          description: The node that served this request.
           type: string
         partitions:
-          description: By number. Partition p has the slots from p*16384/n on, of
-            n partitions.
+          description: The partitions, indexed by partition number. first_slot and
+            last_slot give the range of each.
           items:
             $ref: '#/components/schemas/kv.v1.Partition'
           type: array
@@ -274,15 +281,16 @@ components:
         virtualNodes:
           type: integer
         wholeDatabases:
-          description: Whether database 0 lies in one partition, as all others do.
-            Otherwise it is spread over all partitions.
+          description: |-
+            Whether database 0 is a single-partition database, like all others. If false, it is spread across all
+            partitions.
           type: boolean
       type: object
     kv.v1.Consistency:
       description: |-
-        Consistency says which replicas may answer a read.
-        - CONSISTENCY_UNSPECIFIED: The cluster's setting: linearizable, unless it was made to say otherwise.
-        - CONSISTENCY_ANY_REPLICA: Any replica may answer, possibly from an earlier state.
+        Consistency selects which replicas may serve a read.
+        - CONSISTENCY_UNSPECIFIED: Use the cluster's setting, which is linearizable by default.
+        - CONSISTENCY_ANY_REPLICA: Any replica may serve the read, so the result may be stale.
       enum:
       - CONSISTENCY_UNSPECIFIED
       - CONSISTENCY_ANY_REPLICA
@@ -290,17 +298,18 @@ components:
     kv.v1.DeleteElementsRequest:
       properties:
         count:
-          description: 'How many to delete from there, up to 10,000; 0: one.'
+          description: The number of elements to delete from start, up to 10,000.
+            0 deletes one.
           type: integer
         database:
-          description: In which of the databases 0 to 15 the key is.
+          description: The database number, from 0 to 15.
           type: integer
         idempotencyKey:
-          description: 'Executes the write once, however often it is sent; not set:
-            each time.'
+          description: If set, retries with the same idempotency key do not execute
+            the write again.
           type: string
         ifVersion:
-          description: Deletes only if the key has this version.
+          description: Delete only if the key has this version.
           format: uint64
           type:
           - string
@@ -315,12 +324,14 @@ components:
             type: string
           type: array
         returnElements:
-          description: Asks for the elements. Those that do not fit into 1 MiB then
-            stay, or with an idempotency key into 64 KiB.
+          description: |-
+            Return the deleted elements. The call then deletes only as many as fit in 1 MiB, or in 64 KiB if it has
+            an idempotency key.
           type: boolean
         start:
-          description: 'Of a list or a sorted set: deletes from this element on, from
-            0; a negative number counts from the end.'
+          description: |-
+            For lists and sorted sets, the zero-based index of the first element to delete. A negative index counts
+            from the end.
           format: int64
           type:
           - string
@@ -329,27 +340,28 @@ components:
     kv.v1.DeleteElementsResponse:
       properties:
         deleted:
-          description: How many were there, and are gone.
+          description: The number of elements deleted.
           format: uint64
           type:
           - string
           - integer
         elements:
-          description: Those, if they were asked for.
+          description: The deleted elements, if requested.
           items:
             $ref: '#/components/schemas/kv.v1.Element'
           type: array
         length:
-          description: 'How many elements the key still has; 0: it is gone.'
+          description: The number of remaining elements. If it is 0, the key no longer
+            exists.
           format: uint64
           type:
           - string
           - integer
         type:
           $ref: '#/components/schemas/kv.v1.Type'
-          description: What the key holds, or held.
+          description: The type of the collection, even if the call deleted the key.
         version:
-          description: The version that the key has now.
+          description: The new version of the key.
           format: uint64
           type:
           - string
@@ -358,14 +370,14 @@ components:
     kv.v1.DeleteRequest:
       properties:
         database:
-          description: In which of the databases 0 to 15 the key is.
+          description: The database number, from 0 to 15.
           type: integer
         idempotencyKey:
-          description: 'Executes the write once, however often it is sent; not set:
-            each time.'
+          description: If set, retries with the same idempotency key do not execute
+            the write again.
           type: string
         ifVersion:
-          description: Deletes only if the key has this version.
+          description: Delete only if the key has this version.
           format: uint64
           type:
           - string
@@ -374,45 +386,43 @@ components:
           contentEncoding: base64
           type: string
         returnPrevious:
-          description: Asks for what the key held before.
+          description: Return the previous value.
           type: boolean
       type: object
     kv.v1.DeleteResponse:
       properties:
         deleted:
-          description: Whether there was such a key.
+          description: Whether the key existed.
           type: boolean
         previous:
           $ref: '#/components/schemas/kv.v1.KeyValue'
-          description: What the key held before, if that was asked for and there was
-            something.
+          description: The previous value, if it was requested and the key existed.
       type: object
     kv.v1.DumpRequest:
       properties:
         consistency:
           $ref: '#/components/schemas/kv.v1.Consistency'
         database:
-          description: Of which of the databases 0 to 15.
+          description: The database number, from 0 to 15.
           type: integer
         limit:
-          description: As in ScanRequest.
+          description: The maximum number of keys to return. 0 means no limit.
           format: uint64
           type:
           - string
           - integer
         pageToken:
           contentEncoding: base64
-          description: Goes on where an earlier Scan or Dump with the same prefix
-            stopped.
+          description: Resume an earlier Scan or Dump with the same prefix.
           type: string
         prefix:
           contentEncoding: base64
-          description: Only keys that begin with this.
+          description: Return only keys with this prefix.
           type: string
         withElements:
           description: |-
-            Also dumps hashes, lists, sets and sorted sets, with their elements. Without it Dump fails at the first
-            of them, since programs that know only strings would take it for an empty one.
+            Include collections and their elements. Without this, Dump fails at the first collection, because a
+            client that supports only strings would mistake it for an empty string.
           type: boolean
       type: object
     kv.v1.DumpResponse:
@@ -423,56 +433,59 @@ components:
           type: array
         pageToken:
           contentEncoding: base64
-          description: Goes on after these items; empty when they were the last.
+          description: The token for resuming after these items. Empty when the dump
+            is complete.
           type: string
       type: object
     kv.v1.Element:
-      description: Element is one of those that a hash, a list, a set, a sorted set
-        or a stream has.
+      description: Element is one element of a hash, list, set, sorted set or stream.
       properties:
         expireTime:
-          description: 'When the field of a hash ceases to exist; not set: never.'
+          description: When the hash field expires. Unset if it has no TTL.
           format: date-time
           type: string
         fields:
-          description: Of an entry of a stream, each with a name and a value.
+          description: The fields of a stream entry, each with a name and a value.
           items:
             $ref: '#/components/schemas/kv.v1.Element'
           type: array
         name:
           contentEncoding: base64
-          description: The field of a hash, the member of a set or a sorted set, or
-            the ID of an entry. Lists have no names.
+          description: The hash field, the set or sorted set member, or the stream
+            entry ID. Empty for lists.
           type: string
         score:
-          description: Of a member of a sorted set.
+          description: The score of a sorted set member.
           type: number
         value:
           contentEncoding: base64
-          description: What the field of a hash holds, or the element of a list.
+          description: The value of a hash field or list element.
           type: string
       type: object
     kv.v1.ErrorDetail:
       description: ErrorDetail is attached to every error of this API.
       properties:
         currentVersion:
-          description: 'The version that the key has when a condition is not met;
-            0: there is no such key.'
+          description: If a condition is not met, the key's current version, or 0
+            if the key does not exist.
           format: uint64
           type:
           - string
           - integer
         oldestRevision:
-          description: The oldest revision that is kept, when the one asked for is
-            not, and its partition.
+          description: For COMPACTED, the oldest revision that the partition still
+            retains.
           format: uint64
           type:
           - string
           - integer
         operation:
-          description: Which operation of an atomic Batch failed, from 0.
+          description: The zero-based index of the operation that failed in an atomic
+            Batch.
           type: integer
         partition:
+          description: For COMPACTED, the partition that no longer has the requested
+            revision.
           type: integer
         reason:
           $ref: '#/components/schemas/kv.v1.Reason'
@@ -482,22 +495,22 @@ components:
       properties:
         item:
           $ref: '#/components/schemas/kv.v1.KeyValue'
-          description: The key, and for a Put its value.
+          description: The key and, for KIND_PUT, its value.
         kind:
           $ref: '#/components/schemas/kv.v1.Event.Kind'
         partition:
           type: integer
         revision:
-          description: The partition's revision that the change made; of a Put it
-            is the version.
+          description: The partition's revision after the change. For KIND_PUT, this
+            is the key's new version.
           format: uint64
           type:
           - string
           - integer
         valueOmitted:
           description: |-
-            The value was too long to be kept for watches: get it. Of elements it is also set if there are many, or
-            if the key has changed again.
+            The event does not include the value; read the key to get it. This happens if the value is too large to
+            retain for watches, or if a collection has many elements or has changed again since.
           type: boolean
       type: object
     kv.v1.GetElementsRequest:
@@ -505,29 +518,30 @@ components:
         consistency:
           $ref: '#/components/schemas/kv.v1.Consistency'
         database:
-          description: In which of the databases 0 to 15 the key is.
+          description: The database number, from 0 to 15.
           type: integer
         key:
           contentEncoding: base64
           type: string
         limit:
-          description: 'Returns at most so many; 0: a page.'
+          description: The maximum number of elements to return. 0 returns a full
+            page.
           type: integer
         names:
-          description: Only the elements with these names, up to 10,000; those that
-            are not there are left out.
+          description: Return only the elements with these names (up to 10,000). Names
+            that do not exist are skipped.
           items:
             contentEncoding: base64
             type: string
           type: array
         pageToken:
           contentEncoding: base64
-          description: Goes on after an earlier page of the same request, which had
-            this token.
+          description: The page_token of the previous response to the same request.
           type: string
         start:
-          description: 'Of a list or a sorted set: begins with this element, from
-            0; a negative number counts from the end.'
+          description: |-
+            For lists and sorted sets, the zero-based index of the first element. A negative index counts from the
+            end.
           format: int64
           type:
           - string
@@ -537,30 +551,30 @@ components:
       properties:
         elements:
           description: |-
-            Up to 1,000, and about 1 MiB. If the key changes between two pages, fields and members that are there
-            all the time come once; in lists and sorted sets the places may have moved.
+            Up to 1,000 elements and about 1 MiB. If the key changes between pages, fields and members that exist
+            throughout are returned once, but indexes in lists and sorted sets may shift.
           items:
             $ref: '#/components/schemas/kv.v1.Element'
           type: array
         expireTime:
-          description: 'When the key ceases to exist; not set: never.'
+          description: When the key expires. Unset if it has no TTL.
           format: date-time
           type: string
         length:
-          description: How many elements the key has.
+          description: The total number of elements in the collection.
           format: uint64
           type:
           - string
           - integer
         pageToken:
           contentEncoding: base64
-          description: Goes on after these elements; empty when they were the last.
+          description: The token for the next page. Empty on the last page.
           type: string
         type:
           $ref: '#/components/schemas/kv.v1.Type'
         version:
-          description: Of the key. If it is the same for all pages, nothing has changed
-            between them.
+          description: The version of the key. If all pages have the same version,
+            the key did not change between them.
           format: uint64
           type:
           - string
@@ -571,7 +585,7 @@ components:
         consistency:
           $ref: '#/components/schemas/kv.v1.Consistency'
         database:
-          description: In which of the databases 0 to 15 the key is.
+          description: The database number, from 0 to 15.
           type: integer
         key:
           contentEncoding: base64
@@ -581,45 +595,45 @@ components:
       properties:
         item:
           $ref: '#/components/schemas/kv.v1.KeyValue'
-          description: Not set, in the results of a Batch, when there is no such key.
+          description: In the results of a Batch, unset if the key does not exist.
       type: object
     kv.v1.IncrementElementRequest:
       properties:
         database:
-          description: In which of the databases 0 to 15 the key is.
+          description: The database number, from 0 to 15.
           type: integer
         delta:
           description: |-
-            To a decimal integer in a hash.
-            One of those that set by.
+            The amount to add to a decimal integer in a hash.
+            Part of the oneof by: at most one of its fields is set.
           format: int64
           type:
           - string
           - integer
         idempotencyKey:
-          description: 'Executes the write once, however often it is sent; not set:
-            each time.'
+          description: If set, retries with the same idempotency key do not execute
+            the write again.
           type: string
         key:
           contentEncoding: base64
           type: string
         name:
           contentEncoding: base64
-          description: The field of a hash or the member of a sorted set.
+          description: The hash field or sorted set member.
           type: string
         score:
           description: |-
-            To the score of a member of a sorted set.
-            One of those that set by.
+            The amount to add to the score of a sorted set member.
+            Part of the oneof by: at most one of its fields is set.
           type: number
       type: object
     kv.v1.IncrementElementResponse:
       properties:
         element:
           $ref: '#/components/schemas/kv.v1.Element'
-          description: The element as it is now.
+          description: The element after the increment.
         version:
-          description: The version that the key has now.
+          description: The new version of the key.
           format: uint64
           type:
           - string
@@ -628,17 +642,17 @@ components:
     kv.v1.IncrementRequest:
       properties:
         database:
-          description: In which of the databases 0 to 15 the key is.
+          description: The database number, from 0 to 15.
           type: integer
         delta:
-          description: 'What to add; it may be negative. Not set: 1.'
+          description: The amount to add, which may be negative. Defaults to 1.
           format: int64
           type:
           - string
           - integer
         idempotencyKey:
-          description: 'Executes the write once, however often it is sent; not set:
-            each time.'
+          description: If set, retries with the same idempotency key do not execute
+            the write again.
           type: string
         key:
           contentEncoding: base64
@@ -647,7 +661,7 @@ components:
     kv.v1.IncrementResponse:
       properties:
         value:
-          description: The sum.
+          description: The value after the increment.
           format: int64
           type:
           - string
@@ -660,19 +674,19 @@ components:
           - integer
       type: object
     kv.v1.KeyValue:
-      description: KeyValue is a key and what it holds.
+      description: KeyValue is a key with its value and metadata.
       properties:
         continued:
-          description: 'In a Dump: these are more elements of the key that the item
-            before is about.'
+          description: Set by Dump if this item contains further elements of the previous
+            item's key.
           type: boolean
         elements:
-          description: In a Dump and in a Watch, what a key has that is no string.
+          description: The elements of a collection. Set only by Dump and Watch.
           items:
             $ref: '#/components/schemas/kv.v1.Element'
           type: array
         expireTime:
-          description: 'When the key ceases to exist; not set: never.'
+          description: When the key expires. Unset if it has no TTL.
           format: date-time
           type: string
         key:
@@ -682,12 +696,11 @@ components:
           $ref: '#/components/schemas/kv.v1.Type'
         value:
           contentEncoding: base64
-          description: Of a string; other types have elements.
+          description: The value of a string. Other types use elements.
           type: string
         version:
-          description: |-
-            Identifies this value of the key. It is the revision of the key's partition at
-            which the key was set.
+          description: 'The version of the value: the revision of the key''s partition
+            when the key was written.'
           format: uint64
           type:
           - string
@@ -697,18 +710,19 @@ components:
       description: Member is a node of the cluster.
       properties:
         clusterAddress:
-          description: Where it serves Redis Cluster clients.
+          description: The host:port for Redis Cluster clients.
           type: string
         httpAddress:
-          description: Where it serves this API, as host:port.
+          description: The host:port of this API.
           type: string
         id:
           type: string
         name:
-          description: 'Its seat: the name of a pod, or n1 in a local cluster.'
+          description: 'The node''s name: its pod name, or a name such as n1 in a
+            local cluster.'
           type: string
         respAddress:
-          description: Where it serves Redis clients.
+          description: The host:port for Redis clients.
           type: string
         state:
           description: Active, Leaving or Lost.
@@ -718,28 +732,31 @@ components:
       type: object
     kv.v1.Operation:
       description: |-
-        Operation is one step of a Batch. The requests mean what they mean alone, but have no
-        idempotency key of their own.
+        Operation is one operation of a Batch. It behaves like the corresponding call, but cannot have its own
+        idempotency key.
       properties:
         delete:
           $ref: '#/components/schemas/kv.v1.DeleteRequest'
-          description: One of those that set operation.
+          description: 'Part of the oneof operation: at most one of its fields is
+            set.'
         get:
           $ref: '#/components/schemas/kv.v1.GetRequest'
-          description: One of those that set operation.
+          description: 'Part of the oneof operation: at most one of its fields is
+            set.'
         increment:
           $ref: '#/components/schemas/kv.v1.IncrementRequest'
-          description: One of those that set operation.
+          description: 'Part of the oneof operation: at most one of its fields is
+            set.'
         put:
           $ref: '#/components/schemas/kv.v1.PutRequest'
-          description: One of those that set operation.
+          description: 'Part of the oneof operation: at most one of its fields is
+            set.'
       type: object
     kv.v1.OperationError:
-      description: OperationError says why one operation of a Batch failed.
+      description: OperationError describes why one operation of a Batch failed.
       properties:
         code:
-          description: The code that the call would have failed with alone, such as
-            failed_precondition.
+          description: The error code of the corresponding call, such as failed_precondition.
           type: string
         detail:
           $ref: '#/components/schemas/kv.v1.ErrorDetail'
@@ -747,44 +764,45 @@ components:
           type: string
       type: object
     kv.v1.OperationResult:
-      description: OperationResult is what became of one operation.
+      description: OperationResult is the result of one operation of a Batch.
       properties:
         delete:
           $ref: '#/components/schemas/kv.v1.DeleteResponse'
-          description: One of those that set result.
+          description: 'Part of the oneof result: at most one of its fields is set.'
         error:
           $ref: '#/components/schemas/kv.v1.OperationError'
           description: |-
-            It failed, and others may not have.
-            One of those that set result.
+            This operation failed. Others in the batch may have succeeded.
+            Part of the oneof result: at most one of its fields is set.
         get:
           $ref: '#/components/schemas/kv.v1.GetResponse'
-          description: One of those that set result.
+          description: 'Part of the oneof result: at most one of its fields is set.'
         increment:
           $ref: '#/components/schemas/kv.v1.IncrementResponse'
-          description: One of those that set result.
+          description: 'Part of the oneof result: at most one of its fields is set.'
         put:
           $ref: '#/components/schemas/kv.v1.PutResponse'
-          description: One of those that set result.
+          description: 'Part of the oneof result: at most one of its fields is set.'
       type: object
     kv.v1.Partition:
-      description: Partition is a run of neighbouring slots.
+      description: Partition is a contiguous range of hash slots.
       properties:
         firstSlot:
           type: integer
         lastSlot:
           type: integer
         leader:
-          description: The node that leads; empty during an election.
+          description: The ID of the leader's node. Empty during an election.
           type: string
         preferred:
-          description: The nodes that the ring prefers for it, best first.
+          description: The nodes that the ring assigns to this partition, in order
+            of preference.
           items:
             type: string
           type: array
         voters:
-          description: The nodes whose copies count for a majority; empty until a
-            leader was heard of.
+          description: The nodes with voting replicas. Empty until the serving node
+            has heard from a leader.
           items:
             type: string
           type: array
@@ -793,38 +811,38 @@ components:
       properties:
         at:
           description: |-
-            In the place of those that are there, from this one on.
-            One of those that set place.
+            Overwrite the elements starting at this index.
+            Part of the oneof place: at most one of its fields is set.
           format: int64
           type:
           - string
           - integer
         before:
           description: |-
-            Before this element, from 0; a negative number counts from the end.
-            One of those that set place.
+            Insert before this zero-based index. A negative index counts from the end.
+            Part of the oneof place: at most one of its fields is set.
           format: int64
           type:
           - string
           - integer
         database:
-          description: In which of the databases 0 to 15 the key is.
+          description: The database number, from 0 to 15.
           type: integer
         elements:
-          description: 1 to 10,000. Those with names take the place of others of the
-            same name.
+          description: From 1 to 10,000 elements. A named element replaces an existing
+            one with the same name.
           items:
             $ref: '#/components/schemas/kv.v1.Element'
           type: array
         idempotencyKey:
-          description: 'Executes the write once, however often it is sent; not set:
-            each time.'
+          description: If set, retries with the same idempotency key do not execute
+            the write again.
           type: string
         ifAbsent:
-          description: Puts only if there is no such key.
+          description: Write only if the key does not exist.
           type: boolean
         ifVersion:
-          description: Puts only if the key has this version.
+          description: Write only if the key has this version.
           format: uint64
           type:
           - string
@@ -833,35 +851,37 @@ components:
           contentEncoding: base64
           type: string
         replace:
-          description: Leaves nothing of what the key held, whatever its type was.
+          description: Discard the key's current value first, whatever its type.
           type: boolean
         ttl:
-          description: 'How long the key lives from now on, a millisecond at least;
-            not set: as before, or for ever.'
+          description: |-
+            The key's new time to live, at least 1 ms. If unset, an existing key keeps its TTL and a new key does not
+            expire.
           examples:
           - 60s
           - 0.250s
           type: string
         type:
           $ref: '#/components/schemas/kv.v1.Type'
-          description: 'What the key holds, or will if there is no such key: no string.'
+          description: The type of the collection, which is created if it does not
+            exist. Must not be TYPE_STRING.
       type: object
     kv.v1.PutElementsResponse:
       properties:
         added:
-          description: How many of the elements are new.
+          description: The number of elements that did not exist before.
           format: uint64
           type:
           - string
           - integer
         length:
-          description: How many elements the key has now.
+          description: The number of elements after the write.
           format: uint64
           type:
           - string
           - integer
         version:
-          description: The version that the key has now.
+          description: The new version of the key.
           format: uint64
           type:
           - string
@@ -870,33 +890,33 @@ components:
     kv.v1.PutRequest:
       properties:
         database:
-          description: In which of the databases 0 to 15 the key is.
+          description: The database number, from 0 to 15.
           type: integer
         idempotencyKey:
-          description: 'Executes the write once, however often it is sent; not set:
-            each time.'
+          description: If set, retries with the same idempotency key do not execute
+            the write again.
           type: string
         ifAbsent:
-          description: Puts only if there is no such key.
+          description: Write only if the key does not exist.
           type: boolean
         ifVersion:
-          description: Puts only if the key has this version.
+          description: Write only if the key has this version.
           format: uint64
           type:
           - string
           - integer
         keepTtl:
-          description: Keeps the expiry time that the key has.
+          description: Keep the key's current TTL.
           type: boolean
         key:
           contentEncoding: base64
           type: string
         returnPrevious:
-          description: Asks for what the key held before.
+          description: Return the previous value.
           type: boolean
         ttl:
-          description: 'How long the key lives, a millisecond at least; not set: for
-            ever.'
+          description: The key's time to live, at least 1 ms. If unset, the key does
+            not expire.
           examples:
           - 60s
           - 0.250s
@@ -909,8 +929,7 @@ components:
       properties:
         previous:
           $ref: '#/components/schemas/kv.v1.KeyValue'
-          description: What the key held before, if that was asked for and there was
-            something.
+          description: The previous value, if it was requested and the key existed.
         version:
           description: The version of the new value.
           format: uint64
@@ -920,22 +939,22 @@ components:
       type: object
     kv.v1.Reason:
       description: |-
-        Reason says what an error means, finer than its code.
-        - REASON_INVALID: InvalidArgument: the message says what is wrong.
-        - REASON_KEY_NOT_FOUND: NotFound: there is no such key.
-        - REASON_CONDITION_NOT_MET: FailedPrecondition: the key has another version, or none, or is there.
-        - REASON_NOT_AN_INTEGER: FailedPrecondition: the value to increment is no integer.
-        - REASON_OVERFLOW: OutOfRange: the sum does not fit into 64 bits.
-        - REASON_NOT_EXECUTED: Unavailable: certainly not executed; it can be sent again.
-        - REASON_OUTCOME_UNKNOWN: Aborted: executed or not, or yet to be. Without an idempotency key do not simply send it again.
-        - REASON_OUT_OF_MEMORY: ResourceExhausted: the memory limit was reached; reads and deletes go on.
-        - REASON_DISK_FULL: ResourceExhausted: a volume is almost full; reads and deletes go on.
-        - REASON_COMPACTED: OutOfRange: the changes after the revision to begin at are not kept any more. Read the keys anew, and watch from before that.
-        - REASON_KEY_REUSED: InvalidArgument: the idempotency key has been used for another write.
-        - REASON_NOAUTH: Unauthenticated: the cluster serves only who has logged in.
-        - REASON_WRONGPASS: Unauthenticated: there is no such user, the password is not his, or he is off.
-        - REASON_NOPERM: PermissionDenied: the user may not do this, or not with this key.
-        - REASON_WRONG_TYPE: FailedPrecondition: the key holds another type than the call is for.
+        Reason identifies the cause of an error more precisely than its code.
+        - REASON_INVALID: InvalidArgument: the request is invalid. The message gives details.
+        - REASON_KEY_NOT_FOUND: NotFound: the key does not exist.
+        - REASON_CONDITION_NOT_MET: FailedPrecondition: an if_version or if_absent condition is not met.
+        - REASON_NOT_AN_INTEGER: FailedPrecondition: the value to increment is not an integer.
+        - REASON_OVERFLOW: OutOfRange: the result overflows 64 bits.
+        - REASON_NOT_EXECUTED: Unavailable: the call was not executed and is safe to retry.
+        - REASON_OUTCOME_UNKNOWN: Aborted: the write may have been executed, or may still be. A retry is safe only with an idempotency key.
+        - REASON_OUT_OF_MEMORY: ResourceExhausted: the memory limit is reached. Reads and deletes still work.
+        - REASON_DISK_FULL: ResourceExhausted: a volume is almost full. Reads and deletes still work.
+        - REASON_COMPACTED: OutOfRange: the changes after the requested revision are no longer retained. Start a new watch, then read the keys again.
+        - REASON_KEY_REUSED: InvalidArgument: the idempotency key was already used for a different write.
+        - REASON_NOAUTH: Unauthenticated: the cluster requires authentication.
+        - REASON_WRONGPASS: Unauthenticated: the user does not exist or is disabled, or the password is wrong.
+        - REASON_NOPERM: PermissionDenied: the user lacks permission for this operation or this key.
+        - REASON_WRONG_TYPE: FailedPrecondition: the call does not apply to the key's type.
       enum:
       - REASON_UNSPECIFIED
       - REASON_INVALID
@@ -959,47 +978,47 @@ components:
         consistency:
           $ref: '#/components/schemas/kv.v1.Consistency'
         database:
-          description: Of which of the databases 0 to 15.
+          description: The database number, from 0 to 15.
           type: integer
         limit:
-          description: 'Ends the stream when so many keys were sent. 0: all.'
+          description: The maximum number of keys to return. 0 means no limit.
           format: uint64
           type:
           - string
           - integer
         pageToken:
           contentEncoding: base64
-          description: Goes on where an earlier Scan or Dump with the same prefix
-            stopped.
+          description: Resume an earlier Scan or Dump with the same prefix.
           type: string
         prefix:
           contentEncoding: base64
-          description: Only keys that begin with this.
+          description: Return only keys with this prefix.
           type: string
       type: object
     kv.v1.ScanResponse:
       properties:
         items:
-          description: Without values.
+          description: The keys, without values.
           items:
             $ref: '#/components/schemas/kv.v1.KeyValue'
           type: array
         pageToken:
           contentEncoding: base64
-          description: Goes on after these items; empty when they were the last.
+          description: The token for resuming after these items. Empty when the scan
+            is complete.
           type: string
       type: object
     kv.v1.SizeRequest:
       properties:
         database:
-          description: Of which of the databases 0 to 15.
+          description: The database number, from 0 to 15.
           type: integer
       type: object
     kv.v1.SizeResponse:
       properties:
         keys:
-          description: Keys that have expired count until they are deleted, a moment
-            later.
+          description: The number of keys. Expired keys are counted until they are
+            deleted, shortly after they expire.
           format: uint64
           type:
           - string
@@ -1007,12 +1026,12 @@ components:
       type: object
     kv.v1.Type:
       description: |-
-        Type is that of what a key holds.
-        - TYPE_HASH: Fields, each with a value.
-        - TYPE_LIST: Values in the order in which they were put.
-        - TYPE_SET: Members, each once.
-        - TYPE_SORTED_SET: Members with a score each, in the order of the scores.
-        - TYPE_STREAM: Entries with an ID and fields each, in the order of their IDs. They are read here, and written by the commands of Redis.
+        Type is the data type of a key.
+        - TYPE_HASH: A map from fields to values.
+        - TYPE_LIST: A sequence of values in insertion order.
+        - TYPE_SET: An unordered collection of unique members.
+        - TYPE_SORTED_SET: Unique members ordered by score.
+        - TYPE_STREAM: Entries ordered by ID, each with its own fields. This API can read streams; use Redis commands to write them.
       enum:
       - TYPE_STRING
       - TYPE_HASH
@@ -1025,18 +1044,18 @@ components:
       properties:
         afterVersion:
           description: |-
-            After the change that gave the key this version; only for a key.
-            One of those that set start.
+            Start after the change that created this version. Valid only when watching a single key.
+            Part of the oneof start: at most one of its fields is set.
           format: uint64
           type:
           - string
           - integer
         database:
-          description: Of which of the databases 0 to 15.
+          description: The database number, from 0 to 15.
           type: integer
         heartbeat:
-          description: 'How often to send a message when nothing changes, 100 ms at
-            least; not set: 5 s.'
+          description: The interval between heartbeats while nothing changes, at least
+            100 ms. Defaults to 5 s.
           examples:
           - 60s
           - 0.250s
@@ -1044,33 +1063,33 @@ components:
         key:
           contentEncoding: base64
           description: |-
-            Only this key.
-            One of those that set target.
+            Watch this key.
+            Part of the oneof target: at most one of its fields is set.
           type: string
         prefix:
           contentEncoding: base64
           description: |-
-            All keys that begin with this; empty: all keys.
-            One of those that set target.
+            Watch all keys with this prefix. An empty prefix matches every key.
+            Part of the oneof target: at most one of its fields is set.
           type: string
         resumeToken:
           contentEncoding: base64
           description: |-
-            After the message that had this token, of a watch of the same key or prefix.
-            One of those that set start.
+            Resume after the response with this token, from a watch of the same key or prefix.
+            Part of the oneof start: at most one of its fields is set.
           type: string
       type: object
     kv.v1.WatchResponse:
       properties:
         events:
-          description: 'None: the watch is alive, and nothing has changed. The first
-            message has none.'
+          description: The changes. Empty in a heartbeat and in the first response.
           items:
             $ref: '#/components/schemas/kv.v1.Event'
           type: array
         resumeToken:
           contentEncoding: base64
-          description: Goes on after this message. Everything up to there was sent.
+          description: The token for resuming after this response. All earlier changes
+            have been sent.
           type: string
       type: object
     restoredKey:
@@ -1092,7 +1111,7 @@ components:
         keyBase64:
           type: string
         type:
-          description: Missing for a string.
+          description: Absent for strings.
           enum:
           - hash
           - list
@@ -1102,9 +1121,9 @@ components:
           type: string
       type: object
     stream:
-      description: The state of a stream, in its first line; continued lines list
-        the pending entries of its groups. Missing if the user may not run XINFO STREAM
-        and XPENDING.
+      description: The metadata of a stream, on the stream's first line. Continuation
+        lines list the pending entries of its consumer groups. Absent unless the user
+        has permission to run XINFO STREAM and XPENDING.
       properties:
         entriesAdded:
           type: integer
@@ -1126,19 +1145,19 @@ components:
       type: http
 info:
   description: |
-    Keys and values of a ringkv cluster. Any node serves any key.
+    The HTTP API of a ringkv cluster. Every node serves every key.
 
-    /v1/... is for curl: keys are in the path, values are plain bodies, versions are
-    ETags. /kv.v1.KV/... is the same service as gRPC and Connect.
+    /v1/... is the REST API: the key is in the path, the value is the body, and the version
+    is the ETag. /kv.v1.KV/... serves the same data over gRPC and Connect.
 
-    A cluster with users wants to know who calls: name and password, or a token.
+    If authentication is enabled, send a user name and password (Basic) or a token (Bearer).
   title: ringkv
   version: v1
 openapi: 3.1.0
 paths:
   /kv.v1.KV/Batch:
     post:
-      description: Batch executes several operations, atomically if it is asked to.
+      description: Batch executes several operations, atomically if requested.
       operationId: KV_Batch
       requestBody:
         content:
@@ -1163,7 +1182,8 @@ paths:
       - kv.v1.KV
   /kv.v1.KV/Cluster:
     post:
-      description: Cluster returns who is in the cluster and who leads each partition.
+      description: Cluster returns the members of the cluster and the leader of each
+        partition.
       operationId: KV_Cluster
       requestBody:
         content:
@@ -1189,8 +1209,8 @@ paths:
   /kv.v1.KV/Delete:
     post:
       description: |-
-        Delete removes a key. It fails with FailedPrecondition when its condition is not
-        met; that there is no such key is no failure.
+        Delete removes a key. It fails with FailedPrecondition if its condition is not met. Deleting a key that
+        does not exist is not an error.
       operationId: KV_Delete
       requestBody:
         content:
@@ -1216,8 +1236,8 @@ paths:
   /kv.v1.KV/DeleteElements:
     post:
       description: |-
-        DeleteElements takes elements out, by name or by place, and can return them: so it also takes the
-        next from a queue. A key without elements is gone.
+        DeleteElements removes elements by name or by index. It can return the removed elements, so it also pops
+        from a queue. Removing the last element deletes the key.
       operationId: KV_DeleteElements
       requestBody:
         content:
@@ -1243,10 +1263,10 @@ paths:
   /kv.v1.KV/Dump:
     post:
       description: |-
-        Dump streams keys with their values. It sees each key as Scan does; it is no
-        snapshot of one moment.
+        Dump streams keys with their values. It gives the same guarantee as Scan; it is not a point-in-time
+        snapshot.
 
-        The answer is a stream: see https://connectrpc.com/docs/protocol#streaming-rpcs.
+        The response is a stream: see https://connectrpc.com/docs/protocol#streaming-rpcs.
       operationId: KV_Dump
       requestBody:
         content:
@@ -1271,8 +1291,8 @@ paths:
       - kv.v1.KV
   /kv.v1.KV/Get:
     post:
-      description: Get returns what a key holds. It fails with NotFound when there
-        is no such key.
+      description: Get returns the value of a key. It fails with NotFound if the key
+        does not exist.
       operationId: KV_Get
       requestBody:
         content:
@@ -1298,8 +1318,8 @@ paths:
   /kv.v1.KV/GetElements:
     post:
       description: |-
-        GetElements returns what a hash, a list, a set or a sorted set has, a page at a time. It fails
-        with NotFound when there is no such key.
+        GetElements returns one page of the elements of a hash, list, set, sorted set or stream. It fails with
+        NotFound if the key does not exist.
       operationId: KV_GetElements
       requestBody:
         content:
@@ -1325,9 +1345,8 @@ paths:
   /kv.v1.KV/Increment:
     post:
       description: |-
-        Increment adds to a decimal integer, beginning at 0, and keeps its expiry time.
-        It fails with FailedPrecondition when the value is no integer, and with
-        OutOfRange when the sum does not fit into 64 bits.
+        Increment adds to a decimal integer and keeps the key's TTL. A missing key counts as 0. It fails with
+        FailedPrecondition if the value is not an integer, and with OutOfRange if the result overflows 64 bits.
       operationId: KV_Increment
       requestBody:
         content:
@@ -1353,8 +1372,8 @@ paths:
   /kv.v1.KV/IncrementElement:
     post:
       description: |-
-        IncrementElement adds to an integer in a hash, beginning at 0, or to the score of a member of a
-        sorted set. It fails as Increment does.
+        IncrementElement adds to an integer field of a hash, or to the score of a sorted set member. A missing
+        element counts as 0. It fails in the same cases as Increment.
       operationId: KV_IncrementElement
       requestBody:
         content:
@@ -1379,8 +1398,8 @@ paths:
       - kv.v1.KV
   /kv.v1.KV/Put:
     post:
-      description: Put sets a key. It fails with FailedPrecondition when its condition
-        is not met.
+      description: Put sets the value of a key. It fails with FailedPrecondition if
+        its condition is not met.
       operationId: KV_Put
       requestBody:
         content:
@@ -1406,8 +1425,8 @@ paths:
   /kv.v1.KV/PutElements:
     post:
       description: |-
-        PutElements adds elements to a key, or replaces those that it has, all at one moment. It fails
-        with FailedPrecondition when the key holds another type.
+        PutElements atomically adds elements to a collection, or replaces its elements. It fails with
+        FailedPrecondition if the key has a different type.
       operationId: KV_PutElements
       requestBody:
         content:
@@ -1433,11 +1452,10 @@ paths:
   /kv.v1.KV/Scan:
     post:
       description: |-
-        Scan streams the keys of the cluster, without values. Each key that is there from
-        the beginning to the end is seen exactly once; keys come in no useful order. Keys that
-        the user may not read are left out, here and in Dump and Watch.
+        Scan streams keys without their values, in no particular order. A key that exists throughout the scan is
+        returned exactly once. Scan, Dump and Watch omit keys that the user is not allowed to read.
 
-        The answer is a stream: see https://connectrpc.com/docs/protocol#streaming-rpcs.
+        The response is a stream: see https://connectrpc.com/docs/protocol#streaming-rpcs.
       operationId: KV_Scan
       requestBody:
         content:
@@ -1488,12 +1506,12 @@ paths:
   /kv.v1.KV/Watch:
     post:
       description: |-
-        Watch streams the changes of a key, or of all keys with a prefix, from a revision on.
-        Of each partition it sends every change once, in order, also while leaders change;
-        partitions have no order among each other. Any node serves any watch. It ends with
-        Unavailable when the rights of its user change, and can go on with its token.
+        Watch streams changes to a key, or to all keys with a prefix, starting from a revision. The changes
+        within a partition are delivered exactly once and in order, even across leader changes. Changes in
+        different partitions are not ordered. Any node can serve any watch. If the user's permissions change, the
+        stream ends with Unavailable and can be resumed with its last token.
 
-        The answer is a stream: see https://connectrpc.com/docs/protocol#streaming-rpcs.
+        The response is a stream: see https://connectrpc.com/docs/protocol#streaming-rpcs.
       operationId: KV_Watch
       requestBody:
         content:
@@ -1518,8 +1536,8 @@ paths:
       - kv.v1.KV
   /v1/backups:
     get:
-      description: Returns which backups there are, and up to when the cluster can
-        be restored. It needs the right to LASTSAVE.
+      description: Lists backups and the latest restorable time. Requires permission
+        to run LASTSAVE.
       operationId: listBackups
       responses:
         "200":
@@ -1528,26 +1546,26 @@ paths:
               schema:
                 properties:
                   archivedTo:
-                    description: The moment up to which every write is in the place.
+                    description: The time up to which all writes are archived in the
+                      backup location.
                     type: integer
                   backups:
-                    description: The newest first.
+                    description: The backups, newest first.
                     items:
                       properties:
                         bytes:
-                          description: Of keys and values.
+                          description: The total size of the keys and values, in bytes.
                           type: integer
                         clusterID:
                           type: string
                         damage:
-                          description: What was wrong then.
+                          description: The damage found by the last verification.
                           type: string
                         identity:
-                          description: The name of the cluster that made the backup.
+                          description: The name of the cluster that created the backup.
                           type: object
                         incomplete:
-                          description: It was begun and not finished, and cannot be
-                            restored.
+                          description: The backup did not finish and cannot be restored.
                           type: boolean
                         keys:
                           type: integer
@@ -1556,28 +1574,29 @@ paths:
                         partitions:
                           type: integer
                         restorableTo:
-                          description: Up to when the writes after it can be restored.
+                          description: The latest time to which point-in-time recovery
+                            can restore from this backup.
                           type: integer
                         stored:
-                          description: Bytes that it takes in its place.
+                          description: The size in the backup location, in bytes.
                           type: integer
                         taken:
-                          description: The moment that it is of.
+                          description: The point in time that the backup captures.
                           type: integer
                         verified:
-                          description: 'When it was last read back whole; missing:
-                            never.'
+                          description: When the backup was last verified. Absent if
+                            it has never been verified.
                           type: integer
                         version:
-                          description: Of the node that made it.
+                          description: The version of the node that created the backup.
                           type: string
                       type: object
                     type: array
                   looked:
-                    description: When the place was last read.
+                    description: When the backup location was last listed.
                     type: integer
                   next:
-                    description: When the next one is made.
+                    description: When the next backup is scheduled.
                     type: integer
                   others:
                     description: The other clusters that have backups in the location.
@@ -1585,7 +1604,7 @@ paths:
                       type: object
                     type: array
                   problem:
-                    description: What keeps backups from being made.
+                    description: The reason why backups are failing.
                     properties:
                       message:
                         type: string
@@ -1595,7 +1614,7 @@ paths:
                   running:
                     $ref: '#/components/schemas/backupProgress'
                   settings:
-                    description: Where backups go, and when they are made.
+                    description: The backup location and schedule.
                     type: object
                 type: object
           description: The backups. All times are Unix milliseconds.
@@ -1604,7 +1623,7 @@ paths:
       tags:
       - plain
     post:
-      description: Begins to make a backup. It needs the right to BGSAVE.
+      description: Starts a backup. Requires permission to run BGSAVE.
       operationId: startBackup
       requestBody:
         content:
@@ -1612,8 +1631,8 @@ paths:
             schema:
               properties:
                 name:
-                  description: 'Up to 63 letters, digits, dashes, underscores and
-                    dots; missing: the time.'
+                  description: Up to 63 letters, digits, dashes, underscores and dots.
+                    Defaults to a timestamp.
                   type: string
               type: object
       responses:
@@ -1622,14 +1641,15 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/backupProgress'
-          description: It has begun. The list of backups tells when it is there.
+          description: The backup has started. Poll GET /v1/backups to see when it
+            completes.
         default:
           $ref: '#/components/responses/failure'
       tags:
       - plain
   /v1/cluster:
     get:
-      description: Returns who is in the cluster and who leads each partition.
+      description: Returns the members of the cluster and the leader of each partition.
       operationId: cluster
       responses:
         "200":
@@ -1637,47 +1657,47 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/kv.v1.ClusterResponse'
-          description: The cluster.
+          description: The cluster topology.
         default:
           $ref: '#/components/responses/failure'
       tags:
       - plain
   /v1/elements/:
     delete:
-      description: Takes elements out, by name or by place. A key without elements
-        is gone.
+      description: Deletes elements by name or by index. Removing the last element
+        deletes the key.
       operationId: deleteOddElements
       parameters:
-      - description: These fields or members.
+      - description: The fields or members to delete.
         in: query
         name: name
         schema:
           items:
             type: string
           type: array
-      - description: 'Of a list or a sorted set: from this element on, from 0; a negative
-          number counts from the end.'
+      - description: For lists and sorted sets, the zero-based index of the first
+          element to delete. A negative index counts from the end.
         in: query
         name: start
         schema:
           type: integer
-      - description: 'How many from there; missing: one.'
+      - description: The number of elements to delete from start. Defaults to 1.
         in: query
         name: count
         schema:
           type: integer
-      - description: Returns them.
+      - description: Returns the deleted elements.
         in: query
         name: return
         schema:
           type: boolean
-      - description: The version that the key must have.
+      - description: Requires the key to have this version.
         in: header
         name: If-Match
         schema:
           type: string
-      - description: 'Executes the write once, however often it is sent: the answer
-          is remembered.'
+      - description: Retries with the same idempotency key return the stored response
+          and do not execute the write again.
         example: '"8e03978e-40d5"'
         in: header
         name: Idempotency-Key
@@ -1689,7 +1709,7 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/changedElements'
-          description: The change is made.
+          description: The collection was updated.
           headers:
             ETag:
               description: The new version.
@@ -1700,34 +1720,34 @@ paths:
       tags:
       - plain
     get:
-      description: Returns what a hash, a list, a set or a sorted set has, up to 1,000
-        elements and about 1 MiB at a time.
+      description: Returns one page of a hash, list, set, sorted set or stream, with
+        up to 1,000 elements and about 1 MiB.
       operationId: getOddElements
       parameters:
-      - description: Only these fields or members.
+      - description: Returns only these fields or members.
         in: query
         name: name
         schema:
           items:
             type: string
           type: array
-      - description: 'Of a list or a sorted set: begins with this element, from 0;
-          a negative number counts from the end.'
+      - description: For lists and sorted sets, the zero-based index of the first
+          element. A negative index counts from the end.
         in: query
         name: start
         schema:
           type: integer
-      - description: 'The most elements to send; 0: a page.'
+      - description: The maximum number of elements to return. 0 returns a full page.
         in: query
         name: limit
         schema:
           type: integer
-      - description: Goes on where the page of an answer says.
+      - description: The page token from the previous response.
         in: query
         name: page
         schema:
           type: string
-      - description: Lets any replica answer, possibly from an earlier state.
+      - description: Allows any replica to serve the read, so the result may be stale.
         in: query
         name: consistency
         schema:
@@ -1750,13 +1770,14 @@ paths:
       tags:
       - plain
     parameters:
-    - description: A key that is empty, . or .., which a path cannot have.
+    - description: The key. Use this form for the empty key and for . and .., which
+        cannot appear in a path.
       in: query
       name: key
       required: true
       schema:
         type: string
-    - description: The database.
+    - description: The database number.
       in: query
       name: db
       schema:
@@ -1765,54 +1786,55 @@ paths:
         minimum: 0
         type: integer
     post:
-      description: Adds these elements, or with name and either add or score adds
-        to one of them.
+      description: Adds elements to a collection. With name and either add or score,
+        increments one element instead.
       operationId: addOddElements
       parameters:
-      - description: 'Of a list: puts them before this element, from 0; a negative
-          number counts from the end.'
+      - description: For lists, inserts before this zero-based index. A negative index
+          counts from the end.
         in: query
         name: before
         schema:
           type: integer
-      - description: 'Of a list: puts them in the place of those from this one on.'
+      - description: For lists, overwrites the elements starting at this index.
         in: query
         name: at
         schema:
           type: integer
-      - description: The field or member to add to; there is no body then.
+      - description: The field or member to increment. The request must not have a
+          body.
         in: query
         name: name
         schema:
           type: string
-      - description: What to add to an integer in a hash.
+      - description: The amount to add to an integer in a hash.
         in: query
         name: add
         schema:
           format: int64
           type: integer
-      - description: What to add to the score of a member of a sorted set.
+      - description: The amount to add to the score of a sorted set member.
         in: query
         name: score
         schema:
           type: number
-      - description: 'How long the key lives: seconds, or a duration such as 1h30m.'
+      - description: The time to live, in seconds or as a duration such as 1h30m.
         in: query
         name: ttl
         schema:
           type: string
-      - description: The version that the key must have.
+      - description: Requires the key to have this version.
         in: header
         name: If-Match
         schema:
           type: string
-      - description: The key must not be there.
+      - description: Requires that the key does not exist.
         in: header
         name: If-None-Match
         schema:
           const: '*'
-      - description: 'Executes the write once, however often it is sent: the answer
-          is remembered.'
+      - description: Retries with the same idempotency key return the stored response
+          and do not execute the write again.
         example: '"8e03978e-40d5"'
         in: header
         name: Idempotency-Key
@@ -1829,7 +1851,7 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/changedElements'
-          description: The change is made.
+          description: The collection was updated.
           headers:
             ETag:
               description: The new version.
@@ -1840,26 +1862,26 @@ paths:
       tags:
       - plain
     put:
-      description: Makes the key hold these elements and nothing else.
+      description: Replaces the key's value with these elements.
       operationId: replaceOddElements
       parameters:
-      - description: 'How long the key lives: seconds, or a duration such as 1h30m.'
+      - description: The time to live, in seconds or as a duration such as 1h30m.
         in: query
         name: ttl
         schema:
           type: string
-      - description: The version that the key must have.
+      - description: Requires the key to have this version.
         in: header
         name: If-Match
         schema:
           type: string
-      - description: The key must not be there.
+      - description: Requires that the key does not exist.
         in: header
         name: If-None-Match
         schema:
           const: '*'
-      - description: 'Executes the write once, however often it is sent: the answer
-          is remembered.'
+      - description: Retries with the same idempotency key return the stored response
+          and do not execute the write again.
         example: '"8e03978e-40d5"'
         in: header
         name: Idempotency-Key
@@ -1877,7 +1899,7 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/changedElements'
-          description: The change is made.
+          description: The collection was updated.
           headers:
             ETag:
               description: The new version.
@@ -1889,40 +1911,40 @@ paths:
       - plain
   /v1/elements/{key}:
     delete:
-      description: Takes elements out, by name or by place. A key without elements
-        is gone.
+      description: Deletes elements by name or by index. Removing the last element
+        deletes the key.
       operationId: deleteElements
       parameters:
-      - description: These fields or members.
+      - description: The fields or members to delete.
         in: query
         name: name
         schema:
           items:
             type: string
           type: array
-      - description: 'Of a list or a sorted set: from this element on, from 0; a negative
-          number counts from the end.'
+      - description: For lists and sorted sets, the zero-based index of the first
+          element to delete. A negative index counts from the end.
         in: query
         name: start
         schema:
           type: integer
-      - description: 'How many from there; missing: one.'
+      - description: The number of elements to delete from start. Defaults to 1.
         in: query
         name: count
         schema:
           type: integer
-      - description: Returns them.
+      - description: Returns the deleted elements.
         in: query
         name: return
         schema:
           type: boolean
-      - description: The version that the key must have.
+      - description: Requires the key to have this version.
         in: header
         name: If-Match
         schema:
           type: string
-      - description: 'Executes the write once, however often it is sent: the answer
-          is remembered.'
+      - description: Retries with the same idempotency key return the stored response
+          and do not execute the write again.
         example: '"8e03978e-40d5"'
         in: header
         name: Idempotency-Key
@@ -1934,7 +1956,7 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/changedElements'
-          description: The change is made.
+          description: The collection was updated.
           headers:
             ETag:
               description: The new version.
@@ -1945,34 +1967,34 @@ paths:
       tags:
       - plain
     get:
-      description: Returns what a hash, a list, a set or a sorted set has, up to 1,000
-        elements and about 1 MiB at a time.
+      description: Returns one page of a hash, list, set, sorted set or stream, with
+        up to 1,000 elements and about 1 MiB.
       operationId: getElements
       parameters:
-      - description: Only these fields or members.
+      - description: Returns only these fields or members.
         in: query
         name: name
         schema:
           items:
             type: string
           type: array
-      - description: 'Of a list or a sorted set: begins with this element, from 0;
-          a negative number counts from the end.'
+      - description: For lists and sorted sets, the zero-based index of the first
+          element. A negative index counts from the end.
         in: query
         name: start
         schema:
           type: integer
-      - description: 'The most elements to send; 0: a page.'
+      - description: The maximum number of elements to return. 0 returns a full page.
         in: query
         name: limit
         schema:
           type: integer
-      - description: Goes on where the page of an answer says.
+      - description: The page token from the previous response.
         in: query
         name: page
         schema:
           type: string
-      - description: Lets any replica answer, possibly from an earlier state.
+      - description: Allows any replica to serve the read, so the result may be stale.
         in: query
         name: consistency
         schema:
@@ -1995,13 +2017,13 @@ paths:
       tags:
       - plain
     parameters:
-    - description: The key, percent-encoded where it must be; slashes may stay.
+    - description: The key, percent-encoded. Slashes do not need encoding.
       in: path
       name: key
       required: true
       schema:
         type: string
-    - description: The database.
+    - description: The database number.
       in: query
       name: db
       schema:
@@ -2010,54 +2032,55 @@ paths:
         minimum: 0
         type: integer
     post:
-      description: Adds these elements, or with name and either add or score adds
-        to one of them.
+      description: Adds elements to a collection. With name and either add or score,
+        increments one element instead.
       operationId: addElements
       parameters:
-      - description: 'Of a list: puts them before this element, from 0; a negative
-          number counts from the end.'
+      - description: For lists, inserts before this zero-based index. A negative index
+          counts from the end.
         in: query
         name: before
         schema:
           type: integer
-      - description: 'Of a list: puts them in the place of those from this one on.'
+      - description: For lists, overwrites the elements starting at this index.
         in: query
         name: at
         schema:
           type: integer
-      - description: The field or member to add to; there is no body then.
+      - description: The field or member to increment. The request must not have a
+          body.
         in: query
         name: name
         schema:
           type: string
-      - description: What to add to an integer in a hash.
+      - description: The amount to add to an integer in a hash.
         in: query
         name: add
         schema:
           format: int64
           type: integer
-      - description: What to add to the score of a member of a sorted set.
+      - description: The amount to add to the score of a sorted set member.
         in: query
         name: score
         schema:
           type: number
-      - description: 'How long the key lives: seconds, or a duration such as 1h30m.'
+      - description: The time to live, in seconds or as a duration such as 1h30m.
         in: query
         name: ttl
         schema:
           type: string
-      - description: The version that the key must have.
+      - description: Requires the key to have this version.
         in: header
         name: If-Match
         schema:
           type: string
-      - description: The key must not be there.
+      - description: Requires that the key does not exist.
         in: header
         name: If-None-Match
         schema:
           const: '*'
-      - description: 'Executes the write once, however often it is sent: the answer
-          is remembered.'
+      - description: Retries with the same idempotency key return the stored response
+          and do not execute the write again.
         example: '"8e03978e-40d5"'
         in: header
         name: Idempotency-Key
@@ -2074,7 +2097,7 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/changedElements'
-          description: The change is made.
+          description: The collection was updated.
           headers:
             ETag:
               description: The new version.
@@ -2085,26 +2108,26 @@ paths:
       tags:
       - plain
     put:
-      description: Makes the key hold these elements and nothing else.
+      description: Replaces the key's value with these elements.
       operationId: replaceElements
       parameters:
-      - description: 'How long the key lives: seconds, or a duration such as 1h30m.'
+      - description: The time to live, in seconds or as a duration such as 1h30m.
         in: query
         name: ttl
         schema:
           type: string
-      - description: The version that the key must have.
+      - description: Requires the key to have this version.
         in: header
         name: If-Match
         schema:
           type: string
-      - description: The key must not be there.
+      - description: Requires that the key does not exist.
         in: header
         name: If-None-Match
         schema:
           const: '*'
-      - description: 'Executes the write once, however often it is sent: the answer
-          is remembered.'
+      - description: Retries with the same idempotency key return the stored response
+          and do not execute the write again.
         example: '"8e03978e-40d5"'
         in: header
         name: Idempotency-Key
@@ -2122,7 +2145,7 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/changedElements'
-          description: The change is made.
+          description: The collection was updated.
           headers:
             ETag:
               description: The new version.
@@ -2161,10 +2184,10 @@ paths:
       - plain
   /v1/keys:
     get:
-      description: Streams keys, one JSON object a line.
+      description: Streams keys in no particular order, one JSON object per line.
       operationId: listKeys
       parameters:
-      - description: The database.
+      - description: The database number.
         in: query
         name: db
         schema:
@@ -2172,27 +2195,49 @@ paths:
           maximum: 15
           minimum: 0
           type: integer
-      - description: Only keys that begin with this.
+      - description: Returns only keys with this prefix.
         in: query
         name: prefix
         schema:
           type: string
-      - description: With their values.
+      - description: Returns only keys that match this glob pattern, as in SCAN MATCH.
+        in: query
+        name: match
+        schema:
+          type: string
+      - description: Returns only keys of this type.
+        in: query
+        name: type
+        schema:
+          enum:
+          - string
+          - hash
+          - list
+          - set
+          - sorted_set
+          - stream
+      - description: Ends the page after about this long, such as 500ms, even if it
+          has no keys yet.
+        in: query
+        name: within
+        schema:
+          type: string
+      - description: Includes values.
         in: query
         name: values
         schema:
           type: boolean
-      - description: 'The most keys to send; 0: all.'
+      - description: The maximum number of keys to return. 0 means no limit.
         in: query
         name: limit
         schema:
           type: integer
-      - description: Goes on where the page of a last line says.
+      - description: The page token from the last line of the previous response.
         in: query
         name: page
         schema:
           type: string
-      - description: Lets any replica answer, possibly from an earlier state.
+      - description: Allows any replica to serve the read, so the result may be stale.
         in: query
         name: consistency
         schema:
@@ -2205,15 +2250,16 @@ paths:
               schema:
                 properties:
                   continued:
-                    description: These are more elements of the key of the line before.
+                    description: This line contains further elements of the previous
+                      line's key.
                     type: boolean
                   elements:
-                    description: In place of a value, if it is no string.
+                    description: The elements of a collection, in place of value.
                     items:
                       $ref: '#/components/schemas/element'
                     type: array
                   etag:
-                    description: The version as If-Match takes it.
+                    description: The version as an ETag, for use in If-Match.
                     type: string
                   expires:
                     format: date-time
@@ -2221,15 +2267,16 @@ paths:
                   key:
                     type: string
                   keyBase64:
-                    description: The key, if it is not valid UTF-8.
+                    description: The key in base64, if it is not valid UTF-8.
                     type: string
                   page:
-                    description: Alone in the last line, if there is more.
+                    description: The token for the next page, on a final line of its
+                      own. Absent when the scan is complete.
                     type: string
                   stream:
                     $ref: '#/components/schemas/stream'
                   type:
-                    description: 'What the key holds; missing: a string.'
+                    description: The type of the key. Absent for strings.
                     enum:
                     - hash
                     - list
@@ -2239,7 +2286,7 @@ paths:
                   value:
                     type: string
                   valueBase64:
-                    description: The value, if it is not valid UTF-8.
+                    description: The value in base64, if it is not valid UTF-8.
                     type: string
                   version:
                     type: integer
@@ -2251,16 +2298,17 @@ paths:
       - plain
   /v1/keys/:
     delete:
-      description: Removes the key.
+      description: Deletes the key.
       operationId: deleteOddKey
       parameters:
-      - description: Versions, one of which the key must have, or * for any.
+      - description: Requires the key to have one of these versions. * matches any
+          version.
         in: header
         name: If-Match
         schema:
           type: string
-      - description: 'Executes the write once, however often it is sent: the answer
-          is remembered.'
+      - description: Retries with the same idempotency key return the stored response
+          and do not execute the write again.
         example: '"8e03978e-40d5"'
         in: header
         name: Idempotency-Key
@@ -2272,27 +2320,29 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/kv.v1.DeleteResponse'
-          description: It is not there any more.
+          description: The key was deleted or did not exist.
         default:
           $ref: '#/components/responses/failure'
       tags:
       - plain
     get:
-      description: Returns the value.
+      description: Returns the value of a string key.
       operationId: getOddKey
       parameters:
-      - description: Lets any replica answer, possibly from an earlier state.
+      - description: Allows any replica to serve the read, so the result may be stale.
         in: query
         name: consistency
         schema:
           enum:
           - any
-      - description: Versions, one of which the key must have, or * for any.
+      - description: Requires the key to have one of these versions. * matches any
+          version.
         in: header
         name: If-Match
         schema:
           type: string
-      - description: Versions that the caller has, or * for any.
+      - description: Returns 304 if the key has one of these versions. * matches any
+          version.
         in: header
         name: If-None-Match
         schema:
@@ -2308,24 +2358,25 @@ paths:
               schema:
                 type: string
             Ringkv-Expires:
-              description: 'When the key ceases to exist; missing: never.'
+              description: When the key expires. Absent if it has no TTL.
               schema:
                 format: date-time
                 type: string
         "304":
-          description: The caller has this version.
+          description: The key's version matches If-None-Match.
         default:
           $ref: '#/components/responses/failure'
       tags:
       - plain
     parameters:
-    - description: A key that is empty, . or .., which a path cannot have.
+    - description: The key. Use this form for the empty key and for . and .., which
+        cannot appear in a path.
       in: query
       name: key
       required: true
       schema:
         type: string
-    - description: The database.
+    - description: The database number.
       in: query
       name: db
       schema:
@@ -2334,8 +2385,8 @@ paths:
         minimum: 0
         type: integer
     post:
-      description: Adds to a decimal integer, or with ttl says how long a key of any
-        type lives.
+      description: With add, increments a decimal integer. With ttl, sets the TTL
+        of a key of any type.
       operationId: addToOddKey
       parameters:
       - in: query
@@ -2343,14 +2394,14 @@ paths:
         schema:
           format: int64
           type: integer
-      - description: 'How long the key lives from now on: seconds, a duration such
-          as 1h30m, or never, for ever. What it holds stays.'
+      - description: The new time to live, in seconds or as a duration such as 1h30m.
+          never removes the TTL. The value is unchanged.
         in: query
         name: ttl
         schema:
           type: string
-      - description: 'Executes the write once, however often it is sent: the answer
-          is remembered.'
+      - description: Retries with the same idempotency key return the stored response
+          and do not execute the write again.
         example: '"8e03978e-40d5"'
         in: header
         name: Idempotency-Key
@@ -2363,7 +2414,7 @@ paths:
               schema:
                 properties:
                   etag:
-                    description: The version as If-Match takes it.
+                    description: The version as an ETag, for use in If-Match.
                     type: string
                   value:
                     format: int64
@@ -2372,24 +2423,24 @@ paths:
                     format: uint64
                     type: string
                 type: object
-          description: The sum.
+          description: The value after the increment.
           headers:
             ETag:
               description: The new version.
               schema:
                 type: string
         "204":
-          description: The key lives so long.
+          description: The TTL was set.
         default:
           $ref: '#/components/responses/failure'
       tags:
       - plain
     put:
-      description: Sets the value to the body.
+      description: Sets the key to the request body.
       operationId: putOddKey
       parameters:
-      - description: 'How long the key lives: seconds, a duration such as 1h30m, or
-          keep.'
+      - description: The time to live, in seconds or as a duration such as 1h30m.
+          keep retains the current TTL.
         examples:
           minute:
             value: 60s
@@ -2397,18 +2448,19 @@ paths:
         name: ttl
         schema:
           type: string
-      - description: Versions, one of which the key must have, or * for any.
+      - description: Requires the key to have one of these versions. * matches any
+          version.
         in: header
         name: If-Match
         schema:
           type: string
-      - description: The key must not be there.
+      - description: Requires that the key does not exist.
         in: header
         name: If-None-Match
         schema:
           const: '*'
-      - description: 'Executes the write once, however often it is sent: the answer
-          is remembered.'
+      - description: Retries with the same idempotency key return the stored response
+          and do not execute the write again.
         example: '"8e03978e-40d5"'
         in: header
         name: Idempotency-Key
@@ -2425,13 +2477,13 @@ paths:
               schema:
                 properties:
                   etag:
-                    description: The version as If-Match takes it.
+                    description: The version as an ETag, for use in If-Match.
                     type: string
                   version:
                     format: uint64
                     type: string
                 type: object
-          description: The key has a new value.
+          description: The key was updated.
           headers:
             ETag:
               description: The new version.
@@ -2443,13 +2495,13 @@ paths:
               schema:
                 properties:
                   etag:
-                    description: The version as If-Match takes it.
+                    description: The version as an ETag, for use in If-Match.
                     type: string
                   version:
                     format: uint64
                     type: string
                 type: object
-          description: The key is new.
+          description: The key was created.
           headers:
             ETag:
               description: The new version.
@@ -2461,16 +2513,17 @@ paths:
       - plain
   /v1/keys/{key}:
     delete:
-      description: Removes the key.
+      description: Deletes the key.
       operationId: deleteKey
       parameters:
-      - description: Versions, one of which the key must have, or * for any.
+      - description: Requires the key to have one of these versions. * matches any
+          version.
         in: header
         name: If-Match
         schema:
           type: string
-      - description: 'Executes the write once, however often it is sent: the answer
-          is remembered.'
+      - description: Retries with the same idempotency key return the stored response
+          and do not execute the write again.
         example: '"8e03978e-40d5"'
         in: header
         name: Idempotency-Key
@@ -2482,27 +2535,29 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/kv.v1.DeleteResponse'
-          description: It is not there any more.
+          description: The key was deleted or did not exist.
         default:
           $ref: '#/components/responses/failure'
       tags:
       - plain
     get:
-      description: Returns the value.
+      description: Returns the value of a string key.
       operationId: getKey
       parameters:
-      - description: Lets any replica answer, possibly from an earlier state.
+      - description: Allows any replica to serve the read, so the result may be stale.
         in: query
         name: consistency
         schema:
           enum:
           - any
-      - description: Versions, one of which the key must have, or * for any.
+      - description: Requires the key to have one of these versions. * matches any
+          version.
         in: header
         name: If-Match
         schema:
           type: string
-      - description: Versions that the caller has, or * for any.
+      - description: Returns 304 if the key has one of these versions. * matches any
+          version.
         in: header
         name: If-None-Match
         schema:
@@ -2518,24 +2573,24 @@ paths:
               schema:
                 type: string
             Ringkv-Expires:
-              description: 'When the key ceases to exist; missing: never.'
+              description: When the key expires. Absent if it has no TTL.
               schema:
                 format: date-time
                 type: string
         "304":
-          description: The caller has this version.
+          description: The key's version matches If-None-Match.
         default:
           $ref: '#/components/responses/failure'
       tags:
       - plain
     parameters:
-    - description: The key, percent-encoded where it must be; slashes may stay.
+    - description: The key, percent-encoded. Slashes do not need encoding.
       in: path
       name: key
       required: true
       schema:
         type: string
-    - description: The database.
+    - description: The database number.
       in: query
       name: db
       schema:
@@ -2544,8 +2599,8 @@ paths:
         minimum: 0
         type: integer
     post:
-      description: Adds to a decimal integer, or with ttl says how long a key of any
-        type lives.
+      description: With add, increments a decimal integer. With ttl, sets the TTL
+        of a key of any type.
       operationId: addToKey
       parameters:
       - in: query
@@ -2553,14 +2608,14 @@ paths:
         schema:
           format: int64
           type: integer
-      - description: 'How long the key lives from now on: seconds, a duration such
-          as 1h30m, or never, for ever. What it holds stays.'
+      - description: The new time to live, in seconds or as a duration such as 1h30m.
+          never removes the TTL. The value is unchanged.
         in: query
         name: ttl
         schema:
           type: string
-      - description: 'Executes the write once, however often it is sent: the answer
-          is remembered.'
+      - description: Retries with the same idempotency key return the stored response
+          and do not execute the write again.
         example: '"8e03978e-40d5"'
         in: header
         name: Idempotency-Key
@@ -2573,7 +2628,7 @@ paths:
               schema:
                 properties:
                   etag:
-                    description: The version as If-Match takes it.
+                    description: The version as an ETag, for use in If-Match.
                     type: string
                   value:
                     format: int64
@@ -2582,24 +2637,24 @@ paths:
                     format: uint64
                     type: string
                 type: object
-          description: The sum.
+          description: The value after the increment.
           headers:
             ETag:
               description: The new version.
               schema:
                 type: string
         "204":
-          description: The key lives so long.
+          description: The TTL was set.
         default:
           $ref: '#/components/responses/failure'
       tags:
       - plain
     put:
-      description: Sets the value to the body.
+      description: Sets the key to the request body.
       operationId: putKey
       parameters:
-      - description: 'How long the key lives: seconds, a duration such as 1h30m, or
-          keep.'
+      - description: The time to live, in seconds or as a duration such as 1h30m.
+          keep retains the current TTL.
         examples:
           minute:
             value: 60s
@@ -2607,18 +2662,19 @@ paths:
         name: ttl
         schema:
           type: string
-      - description: Versions, one of which the key must have, or * for any.
+      - description: Requires the key to have one of these versions. * matches any
+          version.
         in: header
         name: If-Match
         schema:
           type: string
-      - description: The key must not be there.
+      - description: Requires that the key does not exist.
         in: header
         name: If-None-Match
         schema:
           const: '*'
-      - description: 'Executes the write once, however often it is sent: the answer
-          is remembered.'
+      - description: Retries with the same idempotency key return the stored response
+          and do not execute the write again.
         example: '"8e03978e-40d5"'
         in: header
         name: Idempotency-Key
@@ -2635,13 +2691,13 @@ paths:
               schema:
                 properties:
                   etag:
-                    description: The version as If-Match takes it.
+                    description: The version as an ETag, for use in If-Match.
                     type: string
                   version:
                     format: uint64
                     type: string
                 type: object
-          description: The key has a new value.
+          description: The key was updated.
           headers:
             ETag:
               description: The new version.
@@ -2653,13 +2709,13 @@ paths:
               schema:
                 properties:
                   etag:
-                    description: The version as If-Match takes it.
+                    description: The version as an ETag, for use in If-Match.
                     type: string
                   version:
                     format: uint64
                     type: string
                 type: object
-          description: The key is new.
+          description: The key was created.
           headers:
             ETag:
               description: The new version.
@@ -2669,36 +2725,80 @@ paths:
           $ref: '#/components/responses/failure'
       tags:
       - plain
+  /v1/memory-usage:
+    post:
+      description: Returns the memory usage of up to 1,000 keys. Requires permission
+        to run MEMORY USAGE.
+      operationId: memoryUsage
+      parameters:
+      - description: The database number.
+        in: query
+        name: db
+        schema:
+          default: 0
+          maximum: 15
+          minimum: 0
+          type: integer
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                keysBase64:
+                  items:
+                    type: string
+                  type: array
+              type: object
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  bytes:
+                    description: One size per key, in request order. Null if the key
+                      does not exist or the user is not allowed to read it.
+                    items:
+                      type:
+                      - integer
+                      - "null"
+                    type: array
+                type: object
+          description: The sizes.
+        default:
+          $ref: '#/components/responses/failure'
+      tags:
+      - plain
   /v1/past/{time}/elements/:
     get:
-      description: Returns the elements that the key had at an earlier moment, a page
-        at a time.
+      description: Returns one page of the key's elements at an earlier point in time.
       operationId: getOddPastElements
       parameters:
-      - description: Only these fields or members.
+      - description: Returns only these fields or members.
         in: query
         name: name
         schema:
           items:
             type: string
           type: array
-      - description: 'Of a list or a sorted set: begins with this element, from 0;
-          a negative number counts from the end.'
+      - description: For lists and sorted sets, the zero-based index of the first
+          element. A negative index counts from the end.
         in: query
         name: start
         schema:
           type: integer
-      - description: 'The most elements to send; 0: a page.'
+      - description: The maximum number of elements to return. 0 returns a full page.
         in: query
         name: limit
         schema:
           type: integer
-      - description: Goes on where the page of an answer says.
+      - description: The page token from the previous response.
         in: query
         name: page
         schema:
           type: string
-      - description: Lets any replica answer, possibly from an earlier state.
+      - description: Allows any replica to serve the read, so the result may be stale.
         in: query
         name: consistency
         schema:
@@ -2721,20 +2821,21 @@ paths:
       tags:
       - plain
     parameters:
-    - description: The moment, as the backups of the cluster have it.
+    - description: The point in time to read, which the cluster's backups must cover.
       in: path
       name: time
       required: true
       schema:
         format: date-time
         type: string
-    - description: A key that is empty, . or .., which a path cannot have.
+    - description: The key. Use this form for the empty key and for . and .., which
+        cannot appear in a path.
       in: query
       name: key
       required: true
       schema:
         type: string
-    - description: The database.
+    - description: The database number.
       in: query
       name: db
       schema:
@@ -2744,34 +2845,33 @@ paths:
         type: integer
   /v1/past/{time}/elements/{key}:
     get:
-      description: Returns the elements that the key had at an earlier moment, a page
-        at a time.
+      description: Returns one page of the key's elements at an earlier point in time.
       operationId: getPastElements
       parameters:
-      - description: Only these fields or members.
+      - description: Returns only these fields or members.
         in: query
         name: name
         schema:
           items:
             type: string
           type: array
-      - description: 'Of a list or a sorted set: begins with this element, from 0;
-          a negative number counts from the end.'
+      - description: For lists and sorted sets, the zero-based index of the first
+          element. A negative index counts from the end.
         in: query
         name: start
         schema:
           type: integer
-      - description: 'The most elements to send; 0: a page.'
+      - description: The maximum number of elements to return. 0 returns a full page.
         in: query
         name: limit
         schema:
           type: integer
-      - description: Goes on where the page of an answer says.
+      - description: The page token from the previous response.
         in: query
         name: page
         schema:
           type: string
-      - description: Lets any replica answer, possibly from an earlier state.
+      - description: Allows any replica to serve the read, so the result may be stale.
         in: query
         name: consistency
         schema:
@@ -2794,20 +2894,20 @@ paths:
       tags:
       - plain
     parameters:
-    - description: The moment, as the backups of the cluster have it.
+    - description: The point in time to read, which the cluster's backups must cover.
       in: path
       name: time
       required: true
       schema:
         format: date-time
         type: string
-    - description: The key, percent-encoded where it must be; slashes may stay.
+    - description: The key, percent-encoded. Slashes do not need encoding.
       in: path
       name: key
       required: true
       schema:
         type: string
-    - description: The database.
+    - description: The database number.
       in: query
       name: db
       schema:
@@ -2817,7 +2917,7 @@ paths:
         type: integer
   /v1/past/{time}/functions:
     get:
-      description: Returns the function libraries of an earlier moment.
+      description: Returns the function libraries at an earlier point in time.
       operationId: listPastFunctions
       responses:
         "200":
@@ -2843,7 +2943,7 @@ paths:
       tags:
       - plain
     parameters:
-    - description: The moment, as the backups of the cluster have it.
+    - description: The point in time to read, which the cluster's backups must cover.
       in: path
       name: time
       required: true
@@ -2852,10 +2952,11 @@ paths:
         type: string
   /v1/past/{time}/keys:
     get:
-      description: Streams the keys of an earlier moment, one JSON object a line.
+      description: Streams the keys that existed at an earlier point in time, one
+        JSON object per line.
       operationId: listPastKeys
       parameters:
-      - description: The database.
+      - description: The database number.
         in: query
         name: db
         schema:
@@ -2863,27 +2964,49 @@ paths:
           maximum: 15
           minimum: 0
           type: integer
-      - description: Only keys that begin with this.
+      - description: Returns only keys with this prefix.
         in: query
         name: prefix
         schema:
           type: string
-      - description: With their values.
+      - description: Returns only keys that match this glob pattern, as in SCAN MATCH.
+        in: query
+        name: match
+        schema:
+          type: string
+      - description: Returns only keys of this type.
+        in: query
+        name: type
+        schema:
+          enum:
+          - string
+          - hash
+          - list
+          - set
+          - sorted_set
+          - stream
+      - description: Ends the page after about this long, such as 500ms, even if it
+          has no keys yet.
+        in: query
+        name: within
+        schema:
+          type: string
+      - description: Includes values.
         in: query
         name: values
         schema:
           type: boolean
-      - description: 'The most keys to send; 0: all.'
+      - description: The maximum number of keys to return. 0 means no limit.
         in: query
         name: limit
         schema:
           type: integer
-      - description: Goes on where the page of a last line says.
+      - description: The page token from the last line of the previous response.
         in: query
         name: page
         schema:
           type: string
-      - description: Lets any replica answer, possibly from an earlier state.
+      - description: Allows any replica to serve the read, so the result may be stale.
         in: query
         name: consistency
         schema:
@@ -2896,15 +3019,16 @@ paths:
               schema:
                 properties:
                   continued:
-                    description: These are more elements of the key of the line before.
+                    description: This line contains further elements of the previous
+                      line's key.
                     type: boolean
                   elements:
-                    description: In place of a value, if it is no string.
+                    description: The elements of a collection, in place of value.
                     items:
                       $ref: '#/components/schemas/element'
                     type: array
                   etag:
-                    description: The version as If-Match takes it.
+                    description: The version as an ETag, for use in If-Match.
                     type: string
                   expires:
                     format: date-time
@@ -2912,15 +3036,16 @@ paths:
                   key:
                     type: string
                   keyBase64:
-                    description: The key, if it is not valid UTF-8.
+                    description: The key in base64, if it is not valid UTF-8.
                     type: string
                   page:
-                    description: Alone in the last line, if there is more.
+                    description: The token for the next page, on a final line of its
+                      own. Absent when the scan is complete.
                     type: string
                   stream:
                     $ref: '#/components/schemas/stream'
                   type:
-                    description: 'What the key holds; missing: a string.'
+                    description: The type of the key. Absent for strings.
                     enum:
                     - hash
                     - list
@@ -2930,7 +3055,7 @@ paths:
                   value:
                     type: string
                   valueBase64:
-                    description: The value, if it is not valid UTF-8.
+                    description: The value in base64, if it is not valid UTF-8.
                     type: string
                   version:
                     type: integer
@@ -2941,7 +3066,7 @@ paths:
       tags:
       - plain
     parameters:
-    - description: The moment, as the backups of the cluster have it.
+    - description: The point in time to read, which the cluster's backups must cover.
       in: path
       name: time
       required: true
@@ -2950,21 +3075,23 @@ paths:
         type: string
   /v1/past/{time}/keys/:
     get:
-      description: Returns the value that the key had at an earlier moment.
+      description: Returns the value of the key at an earlier point in time.
       operationId: getOddPastKey
       parameters:
-      - description: Lets any replica answer, possibly from an earlier state.
+      - description: Allows any replica to serve the read, so the result may be stale.
         in: query
         name: consistency
         schema:
           enum:
           - any
-      - description: Versions, one of which the key must have, or * for any.
+      - description: Requires the key to have one of these versions. * matches any
+          version.
         in: header
         name: If-Match
         schema:
           type: string
-      - description: Versions that the caller has, or * for any.
+      - description: Returns 304 if the key has one of these versions. * matches any
+          version.
         in: header
         name: If-None-Match
         schema:
@@ -2980,31 +3107,32 @@ paths:
               schema:
                 type: string
             Ringkv-Expires:
-              description: 'When the key ceases to exist; missing: never.'
+              description: When the key expires. Absent if it has no TTL.
               schema:
                 format: date-time
                 type: string
         "304":
-          description: The caller has this version.
+          description: The key's version matches If-None-Match.
         default:
           $ref: '#/components/responses/failure'
       tags:
       - plain
     parameters:
-    - description: The moment, as the backups of the cluster have it.
+    - description: The point in time to read, which the cluster's backups must cover.
       in: path
       name: time
       required: true
       schema:
         format: date-time
         type: string
-    - description: A key that is empty, . or .., which a path cannot have.
+    - description: The key. Use this form for the empty key and for . and .., which
+        cannot appear in a path.
       in: query
       name: key
       required: true
       schema:
         type: string
-    - description: The database.
+    - description: The database number.
       in: query
       name: db
       schema:
@@ -3014,21 +3142,23 @@ paths:
         type: integer
   /v1/past/{time}/keys/{key}:
     get:
-      description: Returns the value that the key had at an earlier moment.
+      description: Returns the value of the key at an earlier point in time.
       operationId: getPastKey
       parameters:
-      - description: Lets any replica answer, possibly from an earlier state.
+      - description: Allows any replica to serve the read, so the result may be stale.
         in: query
         name: consistency
         schema:
           enum:
           - any
-      - description: Versions, one of which the key must have, or * for any.
+      - description: Requires the key to have one of these versions. * matches any
+          version.
         in: header
         name: If-Match
         schema:
           type: string
-      - description: Versions that the caller has, or * for any.
+      - description: Returns 304 if the key has one of these versions. * matches any
+          version.
         in: header
         name: If-None-Match
         schema:
@@ -3044,31 +3174,31 @@ paths:
               schema:
                 type: string
             Ringkv-Expires:
-              description: 'When the key ceases to exist; missing: never.'
+              description: When the key expires. Absent if it has no TTL.
               schema:
                 format: date-time
                 type: string
         "304":
-          description: The caller has this version.
+          description: The key's version matches If-None-Match.
         default:
           $ref: '#/components/responses/failure'
       tags:
       - plain
     parameters:
-    - description: The moment, as the backups of the cluster have it.
+    - description: The point in time to read, which the cluster's backups must cover.
       in: path
       name: time
       required: true
       schema:
         format: date-time
         type: string
-    - description: The key, percent-encoded where it must be; slashes may stay.
+    - description: The key, percent-encoded. Slashes do not need encoding.
       in: path
       name: key
       required: true
       schema:
         type: string
-    - description: The database.
+    - description: The database number.
       in: query
       name: db
       schema:
@@ -3078,11 +3208,11 @@ paths:
         type: integer
   /v1/restore:
     post:
-      description: Writes up to 1000 different keys, in any order and not atomically.
-        After an error some of them may be written.
+      description: Writes up to 1,000 distinct keys, in any order and not atomically.
+        After an error, some of them may have been written.
       operationId: restoreKeys
       parameters:
-      - description: Makes a repeated request add no element twice.
+      - description: Prevents a retry from adding the same elements twice.
         in: header
         name: Idempotency-Key
         schema:
@@ -3100,7 +3230,7 @@ paths:
         required: true
       responses:
         "204":
-          description: All keys are written.
+          description: All keys were written.
         default:
           $ref: '#/components/responses/failure'
       tags:
@@ -3110,7 +3240,7 @@ paths:
       description: Returns the number of keys in a database.
       operationId: size
       parameters:
-      - description: The database.
+      - description: The database number.
         in: query
         name: db
         schema:
@@ -3124,15 +3254,15 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/kv.v1.SizeResponse'
-          description: The number.
+          description: The number of keys.
         default:
           $ref: '#/components/responses/failure'
       tags:
       - plain
   /v1/users:
     get:
-      description: Returns who may use the cluster, without passwords. It needs the
-        right to ACL LIST.
+      description: Lists users, without their passwords. Requires permission to run
+        ACL LIST.
       operationId: listUsers
       responses:
         "200":
@@ -3141,13 +3271,13 @@ paths:
               schema:
                 properties:
                   mode:
-                    description: Whether clients need a login.
+                    description: Whether clients must authenticate.
                     enum:
                     - Open
                     - Optional
                     - Required
                   revision:
-                    description: How often they have been changed.
+                    description: Increases with every change to the users.
                     type: integer
                   users:
                     items:
@@ -3157,14 +3287,14 @@ paths:
                         name:
                           type: string
                         owner:
-                          description: Who declares the user, such as a KVUser. Change
-                            it there.
+                          description: The resource that manages this user, such as
+                            a KVUser. Change the user through that resource.
                           type: string
                         passwords:
-                          description: How many there are.
+                          description: The number of passwords.
                           type: integer
                         rules:
-                          description: As ACL LIST shows them.
+                          description: The ACL rules, in the format of ACL LIST.
                           type: string
                       type: object
                     type: array
@@ -3176,8 +3306,8 @@ paths:
       - plain
   /v1/users/{name}:
     delete:
-      description: Deletes a user, and ends his connections. It needs the right to
-        ACL DELUSER.
+      description: Deletes a user and closes its connections. Requires permission
+        to run ACL DELUSER.
       operationId: deleteUser
       responses:
         "200":
@@ -3186,10 +3316,10 @@ paths:
               schema:
                 properties:
                   deleted:
-                    description: Whether there was one.
+                    description: Whether the user existed.
                     type: boolean
                 type: object
-          description: There is no such user any more.
+          description: The user was deleted or did not exist.
         default:
           $ref: '#/components/responses/failure'
       tags:
@@ -3202,11 +3332,11 @@ paths:
         type: string
     post:
       description: |
-        Adds a user, or changes one. The answer comes when all nodes go by it. It needs the right to ACL SETUSER. The first
-        password of the user default closes an open cluster: from then on everybody has to log in.
+        Creates or updates a user, and responds once all nodes have applied the change. Requires permission to run ACL SETUSER.
+        On a cluster without authentication, setting a password for the default user makes authentication mandatory for all clients.
       operationId: changeUser
       parameters:
-      - description: The user must not be there.
+      - description: Requires that the user does not exist.
         in: header
         name: If-None-Match
         schema:
@@ -3217,11 +3347,12 @@ paths:
             schema:
               properties:
                 newPassword:
-                  description: Adds a random password, beside those that there are.
+                  description: Adds a random password. Existing passwords remain valid.
                   type: boolean
                 rules:
-                  description: Those of ACL SETUSER, added to the ones that there
-                    are. A new user is on, and may do nothing without them.
+                  description: ACL SETUSER rules, applied on top of the existing ones.
+                    A new user is enabled and has no permissions until rules grant
+                    them.
                   example:
                   - ~cart:*
                   - +@read
@@ -3239,11 +3370,11 @@ paths:
                   name:
                     type: string
                   password:
-                    description: The new one, if it was asked for. It is never shown
-                      again.
+                    description: The new password, if requested. It cannot be retrieved
+                      later.
                     type: string
                 type: object
-          description: The user is changed.
+          description: The user was updated.
         "201":
           content:
             application/json:
@@ -3252,22 +3383,22 @@ paths:
                   name:
                     type: string
                   password:
-                    description: The new one, if it was asked for. It is never shown
-                      again.
+                    description: The new password, if requested. It cannot be retrieved
+                      later.
                     type: string
                 type: object
-          description: The user is new.
+          description: The user was created.
         default:
           $ref: '#/components/responses/failure'
       tags:
       - plain
   /v1/watch:
     get:
-      description: Streams changes, one JSON object a line; a line with nothing but
-        resume is a heartbeat.
+      description: Streams changes, one JSON object per line. A line that contains
+        only resume is a heartbeat.
       operationId: watchKeys
       parameters:
-      - description: The database.
+      - description: The database number.
         in: query
         name: db
         schema:
@@ -3275,22 +3406,23 @@ paths:
           maximum: 15
           minimum: 0
           type: integer
-      - description: Only this key.
+      - description: Watches this key.
         in: query
         name: key
         schema:
           type: string
-      - description: 'All keys that begin with this; empty: all keys.'
+      - description: Watches all keys with this prefix. An empty prefix matches every
+          key.
         in: query
         name: prefix
         schema:
           type: string
-      - description: Begins after the change that gave the key this version.
+      - description: Starts after the change that created this version of the key.
         in: query
         name: after
         schema:
           type: integer
-      - description: Goes on after the line that had this.
+      - description: Resumes after the line with this resume token.
         in: query
         name: resume
         schema:
@@ -3302,12 +3434,12 @@ paths:
               schema:
                 properties:
                   elements:
-                    description: In place of a value, if it is no string.
+                    description: The elements of a collection, in place of value.
                     items:
                       $ref: '#/components/schemas/element'
                     type: array
                   etag:
-                    description: The version as If-Match takes it.
+                    description: The version as an ETag, for use in If-Match.
                     type: string
                   expires:
                     format: date-time
@@ -3315,7 +3447,7 @@ paths:
                   key:
                     type: string
                   keyBase64:
-                    description: The key, if it is not valid UTF-8.
+                    description: The key in base64, if it is not valid UTF-8.
                     type: string
                   kind:
                     enum:
@@ -3330,7 +3462,7 @@ paths:
                   revision:
                     type: integer
                   type:
-                    description: 'What the key holds; missing: a string.'
+                    description: The type of the key. Absent for strings.
                     enum:
                     - hash
                     - list
@@ -3340,11 +3472,12 @@ paths:
                   value:
                     type: string
                   valueBase64:
-                    description: The value, if it is not valid UTF-8.
+                    description: The value in base64, if it is not valid UTF-8.
                     type: string
                   valueOmitted:
-                    description: The value was too long to be kept, or there are many
-                      elements, or they have changed again. Get it.
+                    description: The value is too large to retain, or the collection
+                      has many elements or has changed again. Read the key to get
+                      its value.
                     type: boolean
                   version:
                     type: integer
@@ -3359,7 +3492,7 @@ security:
 - password: []
 - token: []
 tags:
-- description: Plain HTTP.
+- description: The REST API.
   name: plain
-- description: Connect, JSON over HTTP; the same paths serve gRPC.
+- description: The Connect API (JSON over HTTP). The same paths serve gRPC.
   name: kv.v1.KV

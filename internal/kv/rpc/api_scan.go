@@ -30,7 +30,7 @@ type scanRequest interface {
 
 // Scan implements the KV service.
 func (s *service) Scan(ctx context.Context, r *kvv1.ScanRequest, stream *connect.ServerStream[kvv1.ScanResponse]) error {
-	return s.scan(ctx, r, keysOnly, func(items []*kvv1.KeyValue, token []byte) error {
+	return s.scan(ctx, r, keysOnly, scanOptions{}, func(items []*kvv1.KeyValue, token []byte) error {
 		return stream.Send(&kvv1.ScanResponse{Items: items, PageToken: token})
 	})
 }
@@ -41,7 +41,7 @@ func (s *service) Dump(ctx context.Context, r *kvv1.DumpRequest, stream *connect
 	if r.GetWithElements() {
 		show = everything
 	}
-	return s.scan(ctx, r, show, func(items []*kvv1.KeyValue, token []byte) error {
+	return s.scan(ctx, r, show, scanOptions{}, func(items []*kvv1.KeyValue, token []byte) error {
 		return stream.Send(&kvv1.DumpResponse{Items: items, PageToken: token})
 	})
 }
@@ -64,7 +64,8 @@ func (c contents) valueBytes() int {
 }
 
 // scan walks through the cluster, one look into a partition at a time.
-func (s *service) scan(ctx context.Context, r scanRequest, show contents, send func([]*kvv1.KeyValue, []byte) error) error {
+func (s *service) scan(ctx context.Context, r scanRequest, show contents, o scanOptions,
+	send func([]*kvv1.KeyValue, []byte) error) error {
 	if err := checkKey(r.GetPrefix()); err != nil {
 		return err
 	}
@@ -79,7 +80,7 @@ func (s *service) scan(ctx context.Context, r scanRequest, show contents, send f
 	if err != nil {
 		return err
 	}
-	l := looker{service: s, ctx: ctx, request: r, prefix: prefix, valueBytes: show.valueBytes()}
+	l := looker{service: s, ctx: ctx, request: r, options: o, prefix: prefix, valueBytes: show.valueBytes()}
 	for sent := uint64(0); ; {
 		left := uint64(math.MaxUint64)
 		if r.GetLimit() > 0 {
@@ -96,7 +97,7 @@ func (s *service) scan(ctx context.Context, r scanRequest, show contents, send f
 			return err
 		}
 		sent += uint64(len(keys))
-		done := next == place{} || r.GetLimit() > 0 && sent >= r.GetLimit()
+		done := next == place{} || r.GetLimit() > 0 && sent >= r.GetLimit() || o.expired()
 		if len(items) > 0 || done {
 			if err := send(items, pageToken(prefix, next)); err != nil {
 				return err

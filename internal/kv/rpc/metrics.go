@@ -119,7 +119,7 @@ func callOf(r *http.Request) (protocol, call string) {
 		}
 		if call, known := map[string]string{
 			keysPath: "Scan", "/v1/watch": watchCall, "/v1/size": "Size", "/v1/cluster": "Cluster", usersResource: "Users", backupsResource: "Backups",
-			restoreResource: "Restore", functionsResource: "Functions",
+			restoreResource: "Restore", functionsResource: "Functions", memoryUsageResource: "MemoryUsage",
 		}[path]; known {
 			return "http", call
 		}

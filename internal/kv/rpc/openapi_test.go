@@ -123,6 +123,7 @@ func TestTheDescriptionHasEveryFieldOfJSON(t *testing.T) {
 		"a group":         {at(t, schemas, "consumerGroup", "properties"), GroupJSON{}, nil},
 		"a restored key":  {at(t, schemas, "restoredKey", "properties"), RestoredKey{}, nil},
 		"a watch":         {answer("/v1/watch", "get", "200", lines), change{}, []string{"length", "continued", "page"}},
+		"memory usage":    {answer(memoryUsageResource, "post", "200", json), memoryUsageResponse{}, nil},
 		"a write":         {answer(keysPath+"/{key}", "post", "200", json), written{}, nil},
 		"an error":        {at(t, d, "components", "responses", "failure", "content", json, "schema", "properties"), errorJSON{}, nil},
 		"users":           {users, cluster.UsersStatus{}, nil},

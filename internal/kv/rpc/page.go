@@ -98,6 +98,7 @@ type looker struct {
 	service    *service
 	ctx        context.Context
 	request    scanRequest
+	options    scanOptions
 	prefix     []byte // stored
 	valueBytes int
 }
@@ -130,6 +131,7 @@ func (l *looker) page(at place, most uint64) ([]operations.ScannedKey, place, *c
 		until = at.until
 		keys = slices.DeleteFunc(keys, func(k operations.ScannedKey) bool { return order(k) <= at.after })
 	}
+	keys = slices.DeleteFunc(keys, l.options.excludes)
 	may, err := l.service.shownTo(l.ctx, l.valueBytes > 0)
 	if err != nil {
 		return nil, place{}, err

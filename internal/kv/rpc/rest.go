@@ -31,11 +31,12 @@ import (
 //	PUT    /v1/elements/{key}     replaces that; ?ttl=
 //	POST   /v1/elements/{key}     adds to it; ?before= or ?at= in a list; ?name= and ?add= or ?score= count
 //	DELETE /v1/elements/{key}     ?name= or ?start= ?count=; ?return=true takes them along
-//	GET    /v1/keys               keys, one JSON object a line; ?prefix= ?values=true ?limit= ?page=
+//	GET    /v1/keys               keys, one JSON object a line; ?prefix= ?match= ?type= ?values=true ?limit= ?within= ?page=
 //	GET    /v1/watch              changes, one JSON object a line; ?key= or ?prefix=, ?after= or ?resume=
 //	POST   /v1/restore            writes many keys, each with its database and expiry time
 //	GET    /v1/functions          the function libraries
 //	GET    /v1/past/{time}/...    keys, elements and functions as they were, from the backups
+//	POST   /v1/memory-usage       the memory usage of many keys
 //	GET    /v1/size
 //	GET    /v1/cluster
 //	GET    /v1/users              who may use the cluster

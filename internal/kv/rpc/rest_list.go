@@ -38,12 +38,22 @@ type listedKey struct {
 	Stream *StreamJSON `json:"stream,omitempty"`
 }
 
+var listParameters = []string{"prefix", "values", "limit", "page", "consistency", "match", "type", "within", databaseParameter}
+
 // list streams keys, each as a line of JSON.
 func (h *rest) list(w http.ResponseWriter, r *http.Request) {
 	req, values, err := listRequest(r)
 	if err != nil {
 		writeError(w, err)
 		return
+	}
+	options, err := scanOptionsOf(r.URL.Query())
+	if err != nil {
+		writeError(w, err)
+		return
+	}
+	if len(req.Prefix) == 0 {
+		req.Prefix = literalPrefix(options.pattern)
 	}
 	if r.Method == http.MethodHead {
 		w.Header().Set("Content-Type", lines)
@@ -58,7 +68,7 @@ func (h *rest) list(w http.ResponseWriter, r *http.Request) {
 	out.SetEscapeHTML(false)
 	begun := false
 	var page []byte
-	scanErr := h.service.scan(r.Context(), req, show, func(items []*kvv1.KeyValue, token []byte) error {
+	scanErr := h.service.scan(r.Context(), req, show, options, func(items []*kvv1.KeyValue, token []byte) error {
 		if !begun {
 			begun = true
 			w.Header().Set("Content-Type", lines)

@@ -23,10 +23,11 @@ const nameInPath = "/{name}"
 
 // resources are all but the keys.
 var resources = map[string]resource{
-	keysPath:                   {http.MethodGet: {(*rest).list, []string{"prefix", "values", "limit", "page", "consistency", databaseParameter}}},
+	keysPath:                   {http.MethodGet: {(*rest).list, listParameters}},
 	"/v1/watch":                {http.MethodGet: {(*rest).watch, []string{"key", "prefix", "after", "resume", databaseParameter}}},
 	"/v1/size":                 {http.MethodGet: {(*rest).size, []string{databaseParameter}}},
 	"/v1/cluster":              {http.MethodGet: {(*rest).cluster, nil}},
+	memoryUsageResource:        {http.MethodPost: {(*rest).memoryUsage, []string{databaseParameter}}},
 	functionsResource:          {http.MethodGet: {(*rest).functions, nil}},
 	restoreResource:            {http.MethodPost: {(*rest).restore, nil}},
 	usersResource:              {http.MethodGet: {(*rest).users, nil}},

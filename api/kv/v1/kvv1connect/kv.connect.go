@@ -2,8 +2,8 @@
 //
 // Source: kv/v1/kv.proto
 
-// The public API of a ringkv cluster. Any node serves any key, on one port, as
-// gRPC, gRPC-Web and Connect (JSON over HTTP).
+// The public API of a ringkv cluster. Every node serves every key, with gRPC, gRPC-Web and Connect (JSON over
+// HTTP) on the same port.
 package kvv1connect
 
 import (
@@ -67,46 +67,44 @@ const (
 
 // KVClient is a client for the kv.v1.KV service.
 type KVClient interface {
-	// Get returns what a key holds. It fails with NotFound when there is no such key.
+	// Get returns the value of a key. It fails with NotFound if the key does not exist.
 	Get(context.Context, *v1.GetRequest) (*v1.GetResponse, error)
-	// Put sets a key. It fails with FailedPrecondition when its condition is not met.
+	// Put sets the value of a key. It fails with FailedPrecondition if its condition is not met.
 	Put(context.Context, *v1.PutRequest) (*v1.PutResponse, error)
-	// Delete removes a key. It fails with FailedPrecondition when its condition is not
-	// met; that there is no such key is no failure.
+	// Delete removes a key. It fails with FailedPrecondition if its condition is not met. Deleting a key that
+	// does not exist is not an error.
 	Delete(context.Context, *v1.DeleteRequest) (*v1.DeleteResponse, error)
-	// Increment adds to a decimal integer, beginning at 0, and keeps its expiry time.
-	// It fails with FailedPrecondition when the value is no integer, and with
-	// OutOfRange when the sum does not fit into 64 bits.
+	// Increment adds to a decimal integer and keeps the key's TTL. A missing key counts as 0. It fails with
+	// FailedPrecondition if the value is not an integer, and with OutOfRange if the result overflows 64 bits.
 	Increment(context.Context, *v1.IncrementRequest) (*v1.IncrementResponse, error)
-	// GetElements returns what a hash, a list, a set or a sorted set has, a page at a time. It fails
-	// with NotFound when there is no such key.
+	// GetElements returns one page of the elements of a hash, list, set, sorted set or stream. It fails with
+	// NotFound if the key does not exist.
 	GetElements(context.Context, *v1.GetElementsRequest) (*v1.GetElementsResponse, error)
-	// PutElements adds elements to a key, or replaces those that it has, all at one moment. It fails
-	// with FailedPrecondition when the key holds another type.
+	// PutElements atomically adds elements to a collection, or replaces its elements. It fails with
+	// FailedPrecondition if the key has a different type.
 	PutElements(context.Context, *v1.PutElementsRequest) (*v1.PutElementsResponse, error)
-	// DeleteElements takes elements out, by name or by place, and can return them: so it also takes the
-	// next from a queue. A key without elements is gone.
+	// DeleteElements removes elements by name or by index. It can return the removed elements, so it also pops
+	// from a queue. Removing the last element deletes the key.
 	DeleteElements(context.Context, *v1.DeleteElementsRequest) (*v1.DeleteElementsResponse, error)
-	// IncrementElement adds to an integer in a hash, beginning at 0, or to the score of a member of a
-	// sorted set. It fails as Increment does.
+	// IncrementElement adds to an integer field of a hash, or to the score of a sorted set member. A missing
+	// element counts as 0. It fails in the same cases as Increment.
 	IncrementElement(context.Context, *v1.IncrementElementRequest) (*v1.IncrementElementResponse, error)
-	// Batch executes several operations, atomically if it is asked to.
+	// Batch executes several operations, atomically if requested.
 	Batch(context.Context, *v1.BatchRequest) (*v1.BatchResponse, error)
-	// Scan streams the keys of the cluster, without values. Each key that is there from
-	// the beginning to the end is seen exactly once; keys come in no useful order. Keys that
-	// the user may not read are left out, here and in Dump and Watch.
+	// Scan streams keys without their values, in no particular order. A key that exists throughout the scan is
+	// returned exactly once. Scan, Dump and Watch omit keys that the user is not allowed to read.
 	Scan(context.Context, *v1.ScanRequest) (*connect.ServerStreamForClient[v1.ScanResponse], error)
 	// Size returns the number of keys in a database.
 	Size(context.Context, *v1.SizeRequest) (*v1.SizeResponse, error)
-	// Dump streams keys with their values. It sees each key as Scan does; it is no
-	// snapshot of one moment.
+	// Dump streams keys with their values. It gives the same guarantee as Scan; it is not a point-in-time
+	// snapshot.
 	Dump(context.Context, *v1.DumpRequest) (*connect.ServerStreamForClient[v1.DumpResponse], error)
-	// Watch streams the changes of a key, or of all keys with a prefix, from a revision on.
-	// Of each partition it sends every change once, in order, also while leaders change;
-	// partitions have no order among each other. Any node serves any watch. It ends with
-	// Unavailable when the rights of its user change, and can go on with its token.
+	// Watch streams changes to a key, or to all keys with a prefix, starting from a revision. The changes
+	// within a partition are delivered exactly once and in order, even across leader changes. Changes in
+	// different partitions are not ordered. Any node can serve any watch. If the user's permissions change, the
+	// stream ends with Unavailable and can be resumed with its last token.
 	Watch(context.Context, *v1.WatchRequest) (*connect.ServerStreamForClient[v1.WatchResponse], error)
-	// Cluster returns who is in the cluster and who leads each partition.
+	// Cluster returns the members of the cluster and the leader of each partition.
 	Cluster(context.Context, *v1.ClusterRequest) (*v1.ClusterResponse, error)
 }
 
@@ -346,46 +344,44 @@ func (c *kVClient) Cluster(ctx context.Context, req *v1.ClusterRequest) (*v1.Clu
 
 // KVHandler is an implementation of the kv.v1.KV service.
 type KVHandler interface {
-	// Get returns what a key holds. It fails with NotFound when there is no such key.
+	// Get returns the value of a key. It fails with NotFound if the key does not exist.
 	Get(context.Context, *v1.GetRequest) (*v1.GetResponse, error)
-	// Put sets a key. It fails with FailedPrecondition when its condition is not met.
+	// Put sets the value of a key. It fails with FailedPrecondition if its condition is not met.
 	Put(context.Context, *v1.PutRequest) (*v1.PutResponse, error)
-	// Delete removes a key. It fails with FailedPrecondition when its condition is not
-	// met; that there is no such key is no failure.
+	// Delete removes a key. It fails with FailedPrecondition if its condition is not met. Deleting a key that
+	// does not exist is not an error.
 	Delete(context.Context, *v1.DeleteRequest) (*v1.DeleteResponse, error)
-	// Increment adds to a decimal integer, beginning at 0, and keeps its expiry time.
-	// It fails with FailedPrecondition when the value is no integer, and with
-	// OutOfRange when the sum does not fit into 64 bits.
+	// Increment adds to a decimal integer and keeps the key's TTL. A missing key counts as 0. It fails with
+	// FailedPrecondition if the value is not an integer, and with OutOfRange if the result overflows 64 bits.
 	Increment(context.Context, *v1.IncrementRequest) (*v1.IncrementResponse, error)
-	// GetElements returns what a hash, a list, a set or a sorted set has, a page at a time. It fails
-	// with NotFound when there is no such key.
+	// GetElements returns one page of the elements of a hash, list, set, sorted set or stream. It fails with
+	// NotFound if the key does not exist.
 	GetElements(context.Context, *v1.GetElementsRequest) (*v1.GetElementsResponse, error)
-	// PutElements adds elements to a key, or replaces those that it has, all at one moment. It fails
-	// with FailedPrecondition when the key holds another type.
+	// PutElements atomically adds elements to a collection, or replaces its elements. It fails with
+	// FailedPrecondition if the key has a different type.
 	PutElements(context.Context, *v1.PutElementsRequest) (*v1.PutElementsResponse, error)
-	// DeleteElements takes elements out, by name or by place, and can return them: so it also takes the
-	// next from a queue. A key without elements is gone.
+	// DeleteElements removes elements by name or by index. It can return the removed elements, so it also pops
+	// from a queue. Removing the last element deletes the key.
 	DeleteElements(context.Context, *v1.DeleteElementsRequest) (*v1.DeleteElementsResponse, error)
-	// IncrementElement adds to an integer in a hash, beginning at 0, or to the score of a member of a
-	// sorted set. It fails as Increment does.
+	// IncrementElement adds to an integer field of a hash, or to the score of a sorted set member. A missing
+	// element counts as 0. It fails in the same cases as Increment.
 	IncrementElement(context.Context, *v1.IncrementElementRequest) (*v1.IncrementElementResponse, error)
-	// Batch executes several operations, atomically if it is asked to.
+	// Batch executes several operations, atomically if requested.
 	Batch(context.Context, *v1.BatchRequest) (*v1.BatchResponse, error)
-	// Scan streams the keys of the cluster, without values. Each key that is there from
-	// the beginning to the end is seen exactly once; keys come in no useful order. Keys that
-	// the user may not read are left out, here and in Dump and Watch.
+	// Scan streams keys without their values, in no particular order. A key that exists throughout the scan is
+	// returned exactly once. Scan, Dump and Watch omit keys that the user is not allowed to read.
 	Scan(context.Context, *v1.ScanRequest, *connect.ServerStream[v1.ScanResponse]) error
 	// Size returns the number of keys in a database.
 	Size(context.Context, *v1.SizeRequest) (*v1.SizeResponse, error)
-	// Dump streams keys with their values. It sees each key as Scan does; it is no
-	// snapshot of one moment.
+	// Dump streams keys with their values. It gives the same guarantee as Scan; it is not a point-in-time
+	// snapshot.
 	Dump(context.Context, *v1.DumpRequest, *connect.ServerStream[v1.DumpResponse]) error
-	// Watch streams the changes of a key, or of all keys with a prefix, from a revision on.
-	// Of each partition it sends every change once, in order, also while leaders change;
-	// partitions have no order among each other. Any node serves any watch. It ends with
-	// Unavailable when the rights of its user change, and can go on with its token.
+	// Watch streams changes to a key, or to all keys with a prefix, starting from a revision. The changes
+	// within a partition are delivered exactly once and in order, even across leader changes. Changes in
+	// different partitions are not ordered. Any node can serve any watch. If the user's permissions change, the
+	// stream ends with Unavailable and can be resumed with its last token.
 	Watch(context.Context, *v1.WatchRequest, *connect.ServerStream[v1.WatchResponse]) error
-	// Cluster returns who is in the cluster and who leads each partition.
+	// Cluster returns the members of the cluster and the leader of each partition.
 	Cluster(context.Context, *v1.ClusterRequest) (*v1.ClusterResponse, error)
 }
 
