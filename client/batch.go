@@ -9,49 +9,49 @@ import (
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
 )
 
-// Operation is one step of a batch.
+// Operation is one operation of a batch. See [Client.Batch] and [Client.Atomic].
 type Operation struct {
 	key       string
 	operation *kvv1.Operation
 }
 
-// GetOp is Get as a step of a batch.
+// GetOp returns the batch operation that corresponds to [Client.Get].
 func GetOp(key string) Operation {
 	return Operation{key, &kvv1.Operation{Operation: &kvv1.Operation_Get{Get: &kvv1.GetRequest{Key: []byte(key)}}}}
 }
 
-// PutOp is Put as a step of a batch.
+// PutOp returns the batch operation that corresponds to [Client.Put].
 func PutOp(key string, value []byte, options ...PutOption) Operation {
 	return Operation{key, &kvv1.Operation{Operation: &kvv1.Operation_Put{Put: putRequest(key, value, options)}}}
 }
 
-// DeleteOp is Delete as a step of a batch.
+// DeleteOp returns the batch operation that corresponds to [Client.Delete].
 func DeleteOp(key string, options ...DeleteOption) Operation {
 	return Operation{key, &kvv1.Operation{Operation: &kvv1.Operation_Delete{Delete: deleteRequest(key, options)}}}
 }
 
-// IncrementOp is Increment as a step of a batch.
+// IncrementOp returns the batch operation that corresponds to [Client.Increment].
 func IncrementOp(key string, delta int64) Operation {
 	return Operation{key, &kvv1.Operation{Operation: &kvv1.Operation_Increment{Increment: &kvv1.IncrementRequest{Key: []byte(key), Delta: &delta}}}}
 }
 
-// Result is what became of a step: the fields that its call alone would return.
+// Result is the result of one operation of a batch.
 type Result struct {
-	Item    Item   // of a GetOp
-	Version uint64 // of a PutOp or an IncrementOp
-	Deleted bool   // of a DeleteOp
-	Sum     int64  // of an IncrementOp
+	Item    Item   // set by GetOp
+	Version uint64 // set by PutOp and IncrementOp
+	Deleted bool   // set by DeleteOp
+	Sum     int64  // set by IncrementOp
 	Err     error
 }
 
-// Batch executes steps, each for itself: one that fails has an error in its result, and
-// those on one key are executed in their order.
+// Batch executes operations independently and returns one result for each. An operation that fails sets Err in its own
+// result. Operations on the same key are executed in order.
 func (c *Client) Batch(ctx context.Context, steps ...Operation) ([]Result, error) {
 	return c.batch(ctx, false, steps)
 }
 
-// Atomic executes all steps at one moment, or none: when one cannot be, it returns the
-// error and nothing has changed. A GetOp that finds nothing is no failure.
+// Atomic executes all operations atomically, or none. If one of them fails, Atomic returns its error and changes
+// nothing. A [GetOp] for a missing key does not fail the batch.
 func (c *Client) Atomic(ctx context.Context, steps ...Operation) ([]Result, error) {
 	return c.batch(ctx, true, steps)
 }
@@ -71,15 +71,15 @@ func (c *Client) batch(ctx context.Context, atomic bool, steps []Operation) ([]R
 	return o.of(err)
 }
 
-// outcome is what the attempts to execute a batch have given. A step that a node has
-// answered is done with; the batch is sent again for the others.
+// outcome collects the results of a batch across attempts. The batch is retried until every operation has a final
+// result.
 type outcome struct {
 	results []Result
 	decided []bool
-	some    bool // a step is decided
+	some    bool // at least one operation has a final result
 }
 
-// attempt sends the batch to one node. It fails while there are steps that are not decided.
+// attempt sends the batch to one node. It fails if any operation still lacks a final result.
 func (o *outcome) attempt(node kvv1connect.KVClient, ctx context.Context, request *kvv1.BatchRequest) (*kvv1.BatchResponse, error) { //nolint:revive // as the methods of the service
 	response, err := node.Batch(ctx, request)
 	if err != nil {
@@ -111,7 +111,7 @@ func (o *outcome) attempt(node kvv1connect.KVClient, ctx context.Context, reques
 	return response, open
 }
 
-// of returns what the batch gave when its last attempt ended with err.
+// of returns the batch's results, given the error of its last attempt.
 func (o *outcome) of(err error) ([]Result, error) {
 	if err == nil {
 		return o.results, nil

@@ -18,9 +18,8 @@ const (
 	lastPause  = 500 * time.Millisecond
 )
 
-// call sends a request to the node that leads the key's partition, and to others until
-// one answers it. A request that is no read has an idempotency key, so that it is executed
-// once, however often it is sent.
+// call sends a request to the leader of the key's partition, and retries on other nodes until one responds. Writes
+// carry an idempotency key, which makes the retries safe.
 func call[Q, R any](ctx context.Context, c *Client, key string, read bool, request *Q,
 	method func(kvv1connect.KVClient, context.Context, *Q) (*R, error)) (*R, error) {
 	if _, ok := ctx.Deadline(); !ok {
@@ -34,14 +33,14 @@ func call[Q, R any](ctx context.Context, c *Client, key string, read bool, reque
 	about(c, any(request).(proto.Message))
 	key = c.stored(key)
 	pause := firstPause
-	var unknown error // of an attempt that may have been executed
+	var unknown error // the error of an attempt that may have been executed
 	a := attempt{login: c.login}
 	for {
 		c.refresh(ctx)
 		var err error
 		for _, address := range c.route.candidates(key) {
 			if ctx.Err() != nil {
-				break // what is sent now would never be answered
+				break // there is no time left to wait for a response
 			}
 			a.begins()
 			var response *R
@@ -55,7 +54,7 @@ func call[Q, R any](ctx context.Context, c *Client, key string, read bool, reque
 				unknown = err
 			case errors.Is(err, ErrUnavailable):
 			case unknown != nil && (errors.Is(err, ErrFull) || errors.Is(err, ErrUnauthenticated) || errors.Is(err, ErrPermissionDenied)):
-				// That this attempt was refused says nothing about the one before.
+				// The rejection of this attempt does not rule out that an earlier one was executed.
 			default:
 				return nil, err
 			}
@@ -70,11 +69,11 @@ func call[Q, R any](ctx context.Context, c *Client, key string, read bool, reque
 	}
 }
 
-// longestValue bounds what a node answers about one key: a value of 64 MiB, and the rest.
+// longestValue limits the response for one key: a 64 MiB value plus overhead.
 const longestValue = 65 << 20
 
-// longestAnswer returns how many bytes the answer to a request may have. Who answers may be
-// no node, and never end.
+// longestAnswer returns the size limit for the response to a request. It protects against a server that is not a ringkv
+// node and sends an endless response.
 func longestAnswer(request any) int {
 	batch, ok := request.(*kvv1.BatchRequest)
 	if !ok {
@@ -83,7 +82,7 @@ func longestAnswer(request any) int {
 	return int(min(int64(max(len(batch.GetOperations()), 1))*longestValue, math.MaxInt32))
 }
 
-// wait lets a pause pass and makes the next one longer.
+// wait sleeps for the current backoff and then doubles it.
 func wait(ctx context.Context, pause *time.Duration) error {
 	timer := time.NewTimer(*pause)
 	defer timer.Stop()

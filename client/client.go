@@ -18,57 +18,54 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Client is a connection to a cluster. It is safe for concurrent use. Make one with New or
-// NewWithOptions.
+// Client is a client for one cluster. It is safe for concurrent use. Create one with [New] or [NewWithOptions].
 type Client struct {
 	http    *http.Client
 	scheme  string
 	timeout time.Duration
 	login   *login
 	route   *route
-	// database is that of all calls.
+	// database is the database that all calls use.
 	database uint32
-	// interceptors see all requests.
+	// interceptors wrap every request.
 	interceptors connect.Option
 }
 
-// defaultTimeout bounds calls whose context has no deadline.
+// defaultTimeout applies to calls whose context has no deadline.
 const defaultTimeout = 10 * time.Second
 
-// Options say how to reach a cluster. Only Addresses are required; more fields may come.
+// Options configure a [Client]. Only Addresses is required. Future versions may add fields.
 type Options struct {
-	// Addresses are host:port of the HTTP port of one node at least.
+	// Addresses lists the HTTP address (host:port) of at least one node.
 	Addresses []string
-	// User and Password are who the client logs in as; without User it is the user default.
-	// They go to Addresses, and to the nodes that the cluster names, never from TLS to a port
-	// without.
+	// User and Password are the client's credentials. An empty User means the default user. The client sends them to
+	// Addresses and to the nodes that the cluster advertises. With TLS, it never sends them to a plaintext port.
 	User, Password string
-	// Credentials, if set, returns them instead. It is asked before the first call, and again
-	// when a node refuses what it returned: so a password can be changed while the program
-	// runs. It is called by one goroutine at a time.
+	// Credentials is an alternative to User and Password that supports password rotation. It is called before the first
+	// request, and again whenever a node rejects the credentials. It is never called concurrently.
 	Credentials func(ctx context.Context) (user, password string, err error)
-	// TLS is for HTTPS: with it all calls go to Addresses, which are then the HTTPS port
-	// (8443) of nodes or of their Service, or a proxy.
+	// TLS enables HTTPS. All calls then go to Addresses, which must point to the HTTPS port (8443) of the nodes or
+	// their Service, or to a proxy.
 	TLS *tls.Config
-	// Header, if set, adds to the header of every request, such as Authorization. It may be
-	// called by several goroutines at once. With an error the request is not sent.
+	// Header, if set, adds headers such as Authorization to every request. It may be called concurrently. If it returns
+	// an error, the request is not sent.
 	Header func(ctx context.Context, header http.Header) error
-	// Database is the one, from 0 to 15, that calls are about; Client.Database returns a client of another one.
+	// Database is the database to use, from 0 to 15. See also [Client.Database].
 	Database int
-	// Interceptors see every request to a node, in this order: for traces, such as those of otelconnect, for metrics and
-	// for tests. A call that is tried again makes several requests.
+	// Interceptors wrap every request to a node, in order. Use them for tracing (for example with otelconnect), metrics
+	// and tests. Each retry is a separate request.
 	Interceptors []connect.Interceptor
-	// Timeout bounds calls whose context has no deadline; 0: 10 seconds.
+	// Timeout applies to calls whose context has no deadline. The default is 10 seconds.
 	Timeout time.Duration
 }
 
-// New returns a client of the cluster that one of the addresses (host:port of the HTTP
-// port) belongs to. It connects with the first call.
+// New returns a client for a cluster, given the HTTP address (host:port) of at least one of its nodes. It does not
+// connect until the first call.
 func New(addresses ...string) (*Client, error) {
 	return NewWithOptions(Options{Addresses: addresses})
 }
 
-// NewWithOptions is New with more to choose.
+// NewWithOptions is like [New], but takes [Options].
 func NewWithOptions(o Options) (*Client, error) {
 	if len(o.Addresses) == 0 {
 		return nil, errors.New("client: no address: give host:port of one node at least")
@@ -105,20 +102,20 @@ func NewWithOptions(o Options) (*Client, error) {
 		TLSClientConfig: o.TLS.Clone(),
 		DialContext:     (&net.Dialer{Timeout: time.Second}).DialContext,
 		IdleConnTimeout: time.Minute,
-		// A node that lost its power answers nothing and closes nothing.
+		// Pings detect a node that lost power, which neither responds nor closes the connection.
 		HTTP2: &http.HTTP2Config{SendPingTimeout: 2 * time.Second, PingTimeout: 2 * time.Second},
 	}
 	transport = withHeader{transport, l.add}
-	if o.Header != nil { // comes first, so that what it says counts
+	if o.Header != nil { // runs first, so its headers take precedence
 		transport = withHeader{transport, o.Header}
 	}
-	// A node sends nobody elsewhere, and what the header says is for nobody else.
+	// Nodes never redirect, and following a redirect could leak the credentials.
 	c.http = &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	c.route.init(o.Addresses, o.TLS != nil)
 	return c, nil
 }
 
-// withHeader adds to the header of each request.
+// withHeader adds headers to each request.
 type withHeader struct {
 	http.RoundTripper
 	add func(context.Context, http.Header) error
@@ -129,38 +126,38 @@ func (t withHeader) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	if err := t.add(r.Context(), r.Header); err != nil {
 		if r.Body != nil {
-			_ = r.Body.Close() // as every RoundTripper does
+			_ = r.Body.Close() // required by http.RoundTripper
 		}
 		return nil, notSentError{fmt.Errorf("make the header: %w", err)}
 	}
 	return t.RoundTripper.RoundTrip(r)
 }
 
-// CloseIdleConnections is for http.Client, which looks for it.
+// CloseIdleConnections forwards the call from http.Client to the underlying transport.
 func (t withHeader) CloseIdleConnections() {
 	(&http.Client{Transport: t.RoundTripper}).CloseIdleConnections()
 }
 
-// Close gives the connections up.
+// Close closes the client's idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// service returns the service of one node, whose messages may have so many bytes.
+// service returns a client for one node that accepts responses of up to longest bytes.
 func (c *Client) service(address string, longest int) kvv1connect.KVClient {
 	return kvv1connect.NewKVClient(c.http, c.scheme+"://"+address, connect.WithReadMaxBytes(longest), c.interceptors)
 }
 
-// Item is a key and what it holds.
+// Item is a key with its value and metadata.
 type Item struct {
 	Key   string
 	Value []byte
-	// Version identifies the value: see IfVersion.
+	// Version changes with every write to the key. See [IfVersion].
 	Version uint64
-	// Expires is when the key ceases to exist; zero: never.
+	// Expires is when the key expires, or zero if it has no TTL.
 	Expires time.Time
-	// Type is that of what the key holds. Only a String has a Value.
+	// Type is the key's data type. Value is set only for a [String].
 	Type Type
-	// Elements are what another type has, in a DumpAll and in a Change. If Continued is set, they are more of those of the
-	// key that came before.
+	// Elements holds the elements of a collection, in [Client.DumpAll] and in a [Change]. If Continued is set, they are
+	// further elements of the previous item's key.
 	Elements  []Element
 	Continued bool
 }
@@ -172,7 +169,7 @@ func itemOf(kv *kvv1.KeyValue) Item {
 	}
 }
 
-// timeOf is zero for what is not set.
+// timeOf converts a timestamp, and returns the zero time for nil.
 func timeOf(t *timestamppb.Timestamp) time.Time {
 	if t == nil {
 		return time.Time{}
@@ -180,27 +177,26 @@ func timeOf(t *timestamppb.Timestamp) time.Time {
 	return t.AsTime()
 }
 
-// Get returns what a key holds, or ErrNotFound. It sees every write that was
-// acknowledged before.
+// Get returns the value of a key, or [ErrNotFound]. It sees every write that was acknowledged before the call.
 func (c *Client) Get(ctx context.Context, key string) (Item, error) {
 	r, err := call(ctx, c, key, true, &kvv1.GetRequest{Key: []byte(key)}, kvv1connect.KVClient.Get)
 	return itemOf(r.GetItem()), err
 }
 
-// Put sets a key and returns the version of the new value.
+// Put sets the value of a key and returns its new version.
 func (c *Client) Put(ctx context.Context, key string, value []byte, options ...PutOption) (version uint64, err error) {
 	r, err := call(ctx, c, key, false, putRequest(key, value, append([]PutOption{randomKey()}, options...)), kvv1connect.KVClient.Put)
 	return r.GetVersion(), err
 }
 
-// Delete removes a key and tells whether it was there.
+// Delete removes a key and reports whether it existed.
 func (c *Client) Delete(ctx context.Context, key string, options ...DeleteOption) (deleted bool, err error) {
 	r, err := call(ctx, c, key, false, deleteRequest(key, append([]DeleteOption{randomKey()}, options...)), kvv1connect.KVClient.Delete)
 	return r.GetDeleted(), err
 }
 
-// Increment adds to a decimal integer, beginning at 0, and returns the sum. It fails
-// with ErrOverflow or ErrNotAnInteger and then changes nothing.
+// Increment adds delta to a decimal integer and returns the result. A missing key counts as 0. If it fails with
+// [ErrOverflow] or [ErrNotAnInteger], the value is unchanged.
 func (c *Client) Increment(ctx context.Context, key string, delta int64, options ...IncrementOption) (sum int64, err error) {
 	r, err := call(ctx, c, key, false, incrementRequest(key, delta, append([]IncrementOption{randomKey()}, options...)), kvv1connect.KVClient.Increment)
 	return r.GetValue(), err
@@ -212,7 +208,8 @@ func (c *Client) Size(ctx context.Context) (uint64, error) {
 	return r.GetKeys(), err
 }
 
-// Cluster returns who is in the cluster and who leads each partition.
+// Cluster returns the members of the cluster and the leader of each partition. [Client.Topology] returns them in this
+// package's own types.
 func (c *Client) Cluster(ctx context.Context) (*kvv1.ClusterResponse, error) {
 	return call(ctx, c, "", true, &kvv1.ClusterRequest{}, kvv1connect.KVClient.Cluster)
 }

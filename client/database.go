@@ -12,15 +12,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Database returns a client of another database, from 0 to 15, whatever the one of this client is. Both share their
-// connections: to close one closes the other.
+// Database returns a client for the database with the given number, from 0 to 15. It shares connections with c, so
+// closing either client closes both.
 func (c *Client) Database(number int) *Client {
 	other := *c
-	other.database = uint32(min(uint64(number), math.MaxUint32)) // what is out of range is refused by the nodes
+	other.database = uint32(min(uint64(number), math.MaxUint32)) // nodes reject numbers that are out of range
 	return &other
 }
 
-// stored is the name by which a key's partition is found.
+// stored returns the internal key name, which determines the key's partition.
 func (c *Client) stored(key string) string {
 	if c.database == 0 && !c.route.whole.Load() || key == "" {
 		return key
@@ -28,7 +28,7 @@ func (c *Client) stored(key string) string {
 	return string(ring.Whole.Stored(nil, int(c.database), []byte(key)))
 }
 
-// about has a request be about the database of the client, and returns it.
+// about sets a request's database to the client's, and returns the request.
 func about[M proto.Message](c *Client, request M) M {
 	if c.database > 0 {
 		m := request.ProtoReflect()
@@ -39,15 +39,15 @@ func about[M proto.Message](c *Client, request M) M {
 	return request
 }
 
-// findDatabase makes sure, before the first call, that all nodes know databases above 0: older ones would take the call for
-// one about database 0.
+// findDatabase checks, before the first call, that all nodes support databases other than 0. Older nodes would apply
+// the call to database 0.
 func (c *Client) findDatabase(ctx context.Context) error {
 	if c.database == 0 || c.route.databases.Load() {
 		return nil
 	}
 	cluster, err := c.Database(0).Cluster(ctx)
 	switch {
-	case errors.Is(err, ErrPermissionDenied): // it goes without
+	case errors.Is(err, ErrPermissionDenied): // the user may not check, so proceed
 	case err != nil:
 		return fmt.Errorf("find database %d: %w", c.database, err)
 	case cluster.GetDatabases() <= 1:

@@ -1,20 +1,18 @@
-// Package client talks to a ringkv cluster.
+// Package client is the Go client for ringkv.
 //
 //	c, err := client.New("demo:8080")
 //	version, err := c.Put(ctx, "greeting", []byte("hello"))
 //	item, err := c.Get(ctx, "greeting")
 //
-// A Client learns from any node who is in the cluster, and sends each call to the node
-// that leads the key's partition. When it cannot reach that node it asks another one,
-// since any node serves any key.
+// A [Client] discovers the cluster from any node and sends each call to the leader of the key's partition. If the
+// leader is unreachable, it tries another node, because every node serves every key.
 //
-// A call that no node answers is sent again, to another node, until its context ends or,
-// if that has no deadline, ten seconds have passed. Every write has a random idempotency
-// key, by which nodes know it again: it is executed once, also when the connection broke
-// after it was sent. A write that may have been executed when its time is over fails with
-// ErrOutcomeUnknown, one that certainly was not with ErrUnavailable.
+// Calls are retried on other nodes until the context ends, or for 10 seconds if the context has no deadline. Every
+// write carries a random idempotency key, so a retry does not execute it twice, even if the connection broke after the
+// request was sent. Nodes remember a limited number of these keys; see [IdempotencyKey].
 //
-// NewWithOptions is for HTTPS, credentials, timeouts and databases above 0.
+// A write that runs out of time fails with [ErrOutcomeUnknown] if it may have been executed, and with [ErrUnavailable]
+// if it was not.
 //
-// Nodes remember a bounded number of writes: see IdempotencyKey.
+// Use [NewWithOptions] to configure TLS, credentials, the timeout and the database.
 package client

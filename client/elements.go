@@ -12,35 +12,36 @@ import (
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
 )
 
-// Type is that of what a key holds.
+// Type is the data type of a key.
 type Type = kvv1.Type
 
-// The types. Get and Put are for a String, the calls for elements for all others.
+// The data types. [Client.Get] and [Client.Put] work on strings. The element methods, such as [Client.GetElements],
+// work on the other types.
 const (
 	String = kvv1.Type_TYPE_STRING
-	// Hash has fields with a value each.
+	// Hash maps fields to values.
 	Hash = kvv1.Type_TYPE_HASH
-	// List has values in the order in which they were put.
+	// List is a sequence of values in insertion order.
 	List = kvv1.Type_TYPE_LIST
-	// Set has members, each once.
+	// Set is an unordered collection of unique members.
 	Set = kvv1.Type_TYPE_SET
-	// SortedSet has members with a score each, in the order of the scores.
+	// SortedSet holds unique members ordered by score.
 	SortedSet = kvv1.Type_TYPE_SORTED_SET
-	// Stream has entries with an ID and fields each. It is written by the commands of Redis.
+	// Stream holds entries, each with an ID and fields. Use Redis commands to write streams.
 	Stream = kvv1.Type_TYPE_STREAM
 )
 
-// Element is one of those that a Hash, a List, a Set, a SortedSet or a Stream has.
+// Element is one element of a [Hash], [List], [Set], [SortedSet] or [Stream].
 type Element struct {
-	// Name is the field of a hash, the member of a set or a sorted set, or the ID of an entry.
+	// Name is the hash field, the set or sorted set member, or the stream entry ID.
 	Name string
-	// Value is what the field of a hash holds, or the element of a list.
+	// Value is the value of a hash field or list element.
 	Value []byte
-	// Score is that of a member of a sorted set.
+	// Score is the score of a sorted set member.
 	Score float64
-	// Expires is when the field of a hash ceases to exist; zero: never.
+	// Expires is when the hash field expires, or zero if it has no TTL.
 	Expires time.Time
-	// Fields are those of an entry of a stream, each with a name and a value.
+	// Fields holds the fields of a stream entry, each with a name and a value.
 	Fields []Element
 }
 
@@ -55,29 +56,29 @@ func elementsOf(from []*kvv1.Element) []Element {
 	return out
 }
 
-// Elements are some that a key has, and what is known about the key.
+// Elements holds some of a collection's elements, and the collection's metadata.
 type Elements struct {
 	Elements []Element
-	// Type is String if there is no such key.
+	// Type is [String] if the key does not exist.
 	Type Type
-	// Length is how many elements the key has in all: after a change, if this is its result.
+	// Length is the total number of elements. In the result of a write, it is the number after the write.
 	Length uint64
-	// Version is that of the key: see IfVersion.
+	// Version is the key's version. See [IfVersion].
 	Version uint64
-	// Expires is when the key ceases to exist; zero: never. Changes do not tell.
+	// Expires is when the key expires, or zero if it has no TTL. It is not set in the result of a write.
 	Expires time.Time
 }
 
-// GetElements returns up to limit elements of a List or a SortedSet from number start on, or of a Hash or a
-// Set the first ones if start is 0. A negative start counts from the end. A node sends up to 1,000 elements
-// and about 1 MiB at once: AllElements gives all.
+// GetElements returns up to limit elements of a [List] or [SortedSet], beginning at index start. A negative start
+// counts from the end. For a [Hash] or [Set], pass 0 as start to get the first page. A response holds up to 1,000
+// elements and about 1 MiB; use [Client.AllElements] to read a whole collection.
 func (c *Client) GetElements(ctx context.Context, key string, start int64, limit uint32) (Elements, error) {
 	r, err := c.getElements(ctx, &kvv1.GetElementsRequest{Key: []byte(key), Start: start, Limit: limit})
 	return pageOf(r), err
 }
 
-// GetNamed returns the fields of a Hash or the members of a SortedSet or a Set with these names, as far as
-// they are there.
+// GetNamed returns the named fields of a [Hash], or the named members of a [Set] or [SortedSet]. Names that do not
+// exist are skipped.
 func (c *Client) GetNamed(ctx context.Context, key string, names ...string) (Elements, error) {
 	if len(names) == 0 {
 		return Elements{}, &failure{kind: ErrInvalid, says: "no name is given"}
@@ -93,9 +94,9 @@ func (c *Client) GetNamed(ctx context.Context, key string, names ...string) (Ele
 	return all, err
 }
 
-// AllElements gives what a key has, a page at a time. If others change the key meanwhile, fields and members
-// that are there all the time come, in a List elements may be missing or come twice. An error is the last that
-// comes: ErrNotFound, if there is no such key.
+// AllElements iterates over the elements of a collection, fetching one page at a time. If the key changes during the
+// iteration, fields and members that exist throughout are still returned, but [List] elements may be skipped or
+// repeated. The iteration ends after an error, which is [ErrNotFound] if the key does not exist.
 func (c *Client) AllElements(ctx context.Context, key string) iter.Seq2[Element, error] {
 	return func(yield func(Element, error) bool) {
 		for request := (&kvv1.GetElementsRequest{Key: []byte(key)}); ; {
@@ -126,7 +127,7 @@ func pageOf(r *kvv1.GetElementsResponse) Elements {
 	}
 }
 
-// PutElementsOption changes what a PutElements does: every PutOption can be one.
+// PutElementsOption is an option for [Client.PutElements]. Every [PutOption] is also a PutElementsOption.
 type PutElementsOption interface {
 	putElements(*kvv1.PutElementsRequest)
 }
@@ -135,24 +136,23 @@ type elementsOption func(*kvv1.PutElementsRequest)
 
 func (f elementsOption) putElements(r *kvv1.PutElementsRequest) { f(r) }
 
-// Replace leaves nothing of what the key held, whatever its type was.
+// Replace discards the key's current value first, whatever its type.
 func Replace() PutElementsOption {
 	return elementsOption(func(r *kvv1.PutElementsRequest) { r.Replace = true })
 }
 
-// Before puts elements into a List before number i, where they otherwise come to the end. A negative number
-// counts from the end.
+// Before inserts elements into a [List] before index i instead of appending them. A negative index counts from the end.
 func Before(i int64) PutElementsOption {
 	return elementsOption(func(r *kvv1.PutElementsRequest) { r.Place = &kvv1.PutElementsRequest_Before{Before: i} })
 }
 
-// At puts elements into a List in the place of those from number i on.
+// At overwrites the elements of a [List] starting at index i.
 func At(i int64) PutElementsOption {
 	return elementsOption(func(r *kvv1.PutElementsRequest) { r.Place = &kvv1.PutElementsRequest_At{At: i} })
 }
 
-// PutElements adds up to 10,000 elements to a key of that type, which is made if it is not there. Fields and
-// members take the place of others with their name. It returns how many are new.
+// PutElements adds up to 10,000 elements to a collection of the given type, creating it if necessary. Fields and
+// members replace existing ones with the same name. It returns the number of new elements.
 func (c *Client) PutElements(ctx context.Context, key string, of Type, elements []Element, options ...PutElementsOption) (added uint64, err error) {
 	request := &kvv1.PutElementsRequest{Key: []byte(key), Type: of, IdempotencyKey: string(randomKey())}
 	for _, e := range elements {
@@ -169,16 +169,17 @@ func (c *Client) PutElements(ctx context.Context, key string, of Type, elements 
 	return r.GetAdded(), err
 }
 
-// DeleteElements deletes the fields or members with these names, up to 10,000, and returns how many there were.
-// A key without elements is gone.
+// DeleteElements deletes up to 10,000 named fields or members and returns the number deleted. Removing the last element
+// deletes the key.
 func (c *Client) DeleteElements(ctx context.Context, key string, names []string, options ...DeleteOption) (deleted uint64, err error) {
 	r, err := c.deleteElements(ctx, &kvv1.DeleteElementsRequest{Key: []byte(key), Names: bytesOf(names)}, options)
 	return r.GetDeleted(), err
 }
 
-// TakeElements deletes up to count elements of a List or a SortedSet from number start on and returns them. So
-// start 0 takes what came first, or has the lowest scores, and start -1 with count 1 the last. It takes as many as
-// have up to 64 KiB together; a single one that has more is refused. It takes none if there is no such key.
+// TakeElements removes and returns up to count elements of a [List] or [SortedSet], beginning at index start. Use start
+// 0 to pop the head of a list or the lowest scores, and start -1 with count 1 to pop the last element. It removes only
+// as many elements as fit in 64 KiB, and fails if a single element is larger. If the key does not exist, it returns no
+// elements.
 func (c *Client) TakeElements(ctx context.Context, key string, start int64, count uint32, options ...DeleteOption) (Elements, error) {
 	r, err := c.deleteElements(ctx, &kvv1.DeleteElementsRequest{Key: []byte(key), Start: &start, Count: count, ReturnElements: true}, options)
 	return Elements{Elements: elementsOf(r.GetElements()), Type: r.GetType(), Length: r.GetLength(), Version: r.GetVersion()}, err
@@ -190,7 +191,8 @@ func (c *Client) deleteElements(ctx context.Context, request *kvv1.DeleteElement
 	return call(ctx, c, string(request.Key), false, request, kvv1connect.KVClient.DeleteElements)
 }
 
-// IncrementField adds to a decimal integer in a Hash, beginning at 0, and returns the sum. It fails as Increment does.
+// IncrementField adds delta to a decimal integer in a [Hash] and returns the result. A missing field counts as 0. It
+// fails in the same cases as [Client.Increment].
 func (c *Client) IncrementField(ctx context.Context, key, field string, delta int64, options ...IncrementOption) (sum int64, err error) {
 	r, err := c.incrementElement(ctx, &kvv1.IncrementElementRequest{
 		Key: []byte(key), Name: []byte(field), By: &kvv1.IncrementElementRequest_Delta{Delta: delta},
@@ -201,7 +203,7 @@ func (c *Client) IncrementField(ctx context.Context, key, field string, delta in
 	return strconv.ParseInt(string(r.GetElement().GetValue()), 10, 64)
 }
 
-// IncrementScore adds to the score of a member of a SortedSet, beginning at 0, and returns the sum.
+// IncrementScore adds delta to the score of a [SortedSet] member and returns the result. A missing member starts at 0.
 func (c *Client) IncrementScore(ctx context.Context, key, member string, delta float64, options ...IncrementOption) (sum float64, err error) {
 	r, err := c.incrementElement(ctx, &kvv1.IncrementElementRequest{
 		Key: []byte(key), Name: []byte(member), By: &kvv1.IncrementElementRequest_Score{Score: delta},

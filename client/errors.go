@@ -12,38 +12,37 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 )
 
-// What a call can fail with, beside the errors of its context: see errors.Is.
+// Calls fail with these errors or with the error of their context. Test for them with [errors.Is].
 var (
 	ErrNotFound        = errors.New("there is no such key")
 	ErrConditionNotMet = errors.New("the condition is not met")
 	ErrNotAnInteger    = errors.New("the value is not a 64-bit decimal integer")
 	ErrOverflow        = errors.New("the sum does not fit into 64 bits")
-	// ErrWrongType: the key holds another type than the call is for; the message names it.
+	// ErrWrongType means that the call does not apply to the key's type. The message names the type.
 	ErrWrongType = errors.New("the key holds another type")
-	// ErrInvalid: the call can never work; the message says why.
+	// ErrInvalid means that the request is invalid, so a retry cannot succeed. The message gives details.
 	ErrInvalid = errors.New("invalid call")
-	// ErrUnavailable: certainly not executed.
+	// ErrUnavailable means that the call was not executed and is safe to retry.
 	ErrUnavailable = errors.New("not executed")
-	// ErrOutcomeUnknown: a write may have been executed, or may be yet. No node told until
-	// the context of the call ended.
+	// ErrOutcomeUnknown means that a write may have been executed, or may still be. No node reported the outcome before
+	// the call's context ended.
 	ErrOutcomeUnknown = errors.New("the outcome is unknown")
-	// ErrCompacted: changes were missed, because they are not kept any more. Read the keys
-	// anew, and watch from before that.
+	// ErrCompacted means that a watch missed changes because they are no longer retained. Start a new watch, then read
+	// the keys again.
 	ErrCompacted = errors.New("the changes are not kept any more")
-	// ErrKeyReused: the idempotency key has been used for another write.
+	// ErrKeyReused means that the idempotency key was already used for a different write.
 	ErrKeyReused = errors.New("the idempotency key has been used for another write")
-	// ErrFull: memory or a volume is full; reads and deletes go on.
+	// ErrFull means that the memory limit is reached or a volume is full. Reads and deletes still work.
 	ErrFull = errors.New("the cluster is full")
-	// ErrUnauthenticated: the cluster wants a login, or does not know this one. Certainly not
-	// executed.
+	// ErrUnauthenticated means that credentials are missing or wrong. The call was not executed.
 	ErrUnauthenticated = errors.New("not logged in")
-	// ErrPermissionDenied: the user may not do this. Certainly not executed.
+	// ErrPermissionDenied means that the user lacks permission. The call was not executed.
 	ErrPermissionDenied = errors.New("not allowed")
 )
 
-// ConditionError is an ErrConditionNotMet.
+// ConditionError is returned when an [IfVersion] or [IfAbsent] condition is not met. It matches [ErrConditionNotMet].
 type ConditionError struct {
-	// CurrentVersion is the version that the key has; 0: there is no such key.
+	// CurrentVersion is the key's current version, or 0 if the key does not exist.
 	CurrentVersion uint64
 }
 
@@ -55,10 +54,10 @@ func (e *ConditionError) Error() string {
 	return fmt.Sprintf("the condition is not met: the key has version %d", e.CurrentVersion)
 }
 
-// Is makes it an ErrConditionNotMet.
+// Is reports whether target is [ErrConditionNotMet].
 func (e *ConditionError) Is(target error) bool { return target == ErrConditionNotMet }
 
-// meanings are the errors of this package by the reason that a node gives.
+// meanings maps the API's error reasons to this package's errors.
 var meanings = map[kvv1.Reason]error{
 	kvv1.Reason_REASON_INVALID:         ErrInvalid,
 	kvv1.Reason_REASON_KEY_NOT_FOUND:   ErrNotFound,
@@ -76,14 +75,14 @@ var meanings = map[kvv1.Reason]error{
 	kvv1.Reason_REASON_NOPERM:          ErrPermissionDenied,
 }
 
-// failure is one of the errors above with what a node or the network says about it.
+// failure is one of the errors above, with details from a node or the network.
 type failure struct {
 	kind  error
 	says  string
-	cause error // nil if a node said it
+	cause error // nil if the error came from a node
 }
 
-// Error implements error. What is said often names the kind itself.
+// Error implements error. It omits the kind if the details already contain it.
 func (f *failure) Error() string {
 	if strings.Contains(f.says, f.kind.Error()) || errors.Is(f.kind, ErrCompacted) {
 		return f.says
@@ -91,7 +90,7 @@ func (f *failure) Error() string {
 	return f.kind.Error() + ": " + f.says
 }
 
-// Unwrap makes it an error of the kind, and of the cause.
+// Unwrap returns the kind and the cause.
 func (f *failure) Unwrap() []error {
 	if f.cause == nil {
 		return []error{f.kind}
@@ -99,16 +98,16 @@ func (f *failure) Unwrap() []error {
 	return []error{f.kind, f.cause}
 }
 
-// because makes a failure of an error that is not a node's.
+// because wraps an error that did not come from a node.
 func because(kind, cause error) error {
 	says := cause.Error()
 	if e := new(connect.Error); errors.As(cause, &e) {
-		says = e.Message() // without the code, which says the same
+		says = e.Message() // omits the code, which repeats the kind
 	}
 	return &failure{kind: kind, says: says, cause: cause}
 }
 
-// over returns the error of a call whose context has ended, after an attempt that failed.
+// over combines the error of the last attempt with the error of the context, which has ended.
 func over(ctx context.Context, err error) error {
 	if errors.Is(err, ctx.Err()) {
 		return err
@@ -116,13 +115,13 @@ func over(ctx context.Context, err error) error {
 	return fmt.Errorf("%w: %w", err, ctx.Err())
 }
 
-// notSentError is why a request did not leave.
+// notSentError marks the error of a request that was never sent.
 type notSentError struct{ error }
 
 func (e notSentError) Unwrap() error { return e.error }
 
-// translate makes an error of this package, unless it is one already. A write that a node did
-// not answer has an unknown outcome, unless it never left.
+// translate converts err to one of this package's errors. A write without a response has an unknown outcome, unless it
+// was never sent.
 func translate(err error, read bool) error {
 	if err == nil || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrOutcomeUnknown) {
 		return err
@@ -131,7 +130,7 @@ func translate(err error, read bool) error {
 		if d := detailOf(e); d != nil {
 			return meaningOf(d, e.Message())
 		}
-		switch e.Code() { // a proxy's
+		switch e.Code() { // the error came from a proxy
 		case connect.CodeInvalidArgument:
 			return because(ErrInvalid, err)
 		case connect.CodeUnimplemented:
@@ -160,7 +159,7 @@ func meaningOf(d *kvv1.ErrorDetail, message string) error {
 	return &failure{kind: meaning, says: message}
 }
 
-// detailOf returns what a node says about an error, or nil if no node did.
+// detailOf returns the error's ErrorDetail, or nil if the error did not come from a node.
 func detailOf(e *connect.Error) *kvv1.ErrorDetail {
 	for _, d := range e.Details() {
 		if v, err := d.Value(); err == nil {

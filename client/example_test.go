@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/client"
 )
 
-// connect makes the client that the examples use.
+// connect returns the client that the examples use.
 func connect() *client.Client {
 	c, err := client.New(address)
 	if err != nil {
@@ -40,7 +40,7 @@ func Example() {
 	// Output: hello
 }
 
-// A password that somebody may change while the program runs, as in a mounted Secret.
+// Read the password from a mounted Secret, so that it can be rotated while the program runs.
 func ExampleOptions_credentials() {
 	c, err := client.NewWithOptions(client.Options{
 		Addresses: []string{"demo:8080"},
@@ -63,8 +63,7 @@ func ExampleClient_Get() {
 	// Output: true
 }
 
-// A value that is read, changed and written is not lost when somebody else does the same
-// meanwhile.
+// Use IfVersion for compare-and-swap, so that concurrent updates are not lost.
 func ExampleClient_Put_ifVersion() {
 	ctx, c := context.Background(), connect()
 	defer c.Close()
@@ -120,8 +119,7 @@ func ExampleClient_Increment() {
 	// 10 <nil>
 }
 
-// A program that does not know whether it did something before it crashed does it again,
-// with the same key.
+// After a crash, an application can safely repeat a write by using the same idempotency key.
 func ExampleClient_Increment_idempotencyKey() {
 	ctx, c := context.Background(), connect()
 	defer c.Close()
@@ -161,7 +159,7 @@ func ExampleClient_PutElements() {
 	// true
 }
 
-// A queue: who takes a job has it, also when the connection breaks.
+// Pop a job from a queue. If the connection breaks, the retry returns the same job.
 func ExampleClient_TakeElements() {
 	ctx, c := context.Background(), connect()
 	defer c.Close()
@@ -177,7 +175,7 @@ func ExampleClient_TakeElements() {
 	// Output: first, 1 left
 }
 
-// The three with the highest scores.
+// Get the three members with the highest scores.
 func ExampleClient_GetElements() {
 	ctx, c := context.Background(), connect()
 	defer c.Close()
@@ -212,7 +210,7 @@ func ExampleClient_Batch() {
 	// Output: red, true
 }
 
-// Keys with the same {hash tag} change together.
+// Transfer an amount atomically. The shared {hash tag} keeps both keys in one partition.
 func ExampleClient_Atomic() {
 	ctx, c := context.Background(), connect()
 	defer c.Close()
@@ -262,7 +260,7 @@ func ExampleClient_Dump() {
 	// Output: dump/1=one
 }
 
-// A watch from the version that was read misses nothing in between.
+// Start from a known version, so that no later change is missed.
 func ExampleClient_Watch() {
 	ctx, c := context.Background(), connect()
 	defer c.Close()
@@ -287,7 +285,7 @@ func ExampleClient_WatchPrefix() {
 	ctx, c := context.Background(), connect()
 	defer c.Close()
 	stop := make(chan struct{})
-	go func() { // somebody writes, again and again
+	go func() { // a concurrent writer
 		for {
 			select {
 			case <-stop:
@@ -327,7 +325,7 @@ func ExampleClient_Cluster() {
 	// Output: 1 8 <nil>
 }
 
-// A job queue has a database of its own, on the same connections.
+// Keep a job queue in its own database, sharing the client's connections.
 func ExampleClient_Database() {
 	ctx := context.Background()
 	c := connect()

@@ -9,18 +9,18 @@ import (
 	"sync"
 )
 
-// login is who the client is to the cluster.
+// login supplies the client's credentials.
 type login struct {
-	// ask returns name and password; nil: the client has none.
+	// ask returns the user name and password. It is nil if the client has no credentials.
 	ask func(ctx context.Context) (user, password string, err error)
-	// changes: what a node refuses today it may take when it is made again.
+	// changes is set if the credentials can change, so that a rejected request is worth retrying.
 	changes bool
 
-	turn chan struct{} // is held by who asks: others wait no longer than their context
+	turn chan struct{} // held while ask runs; a channel, so that waiting respects the context
 
 	mu       sync.Mutex
-	header   string // "" until it was asked for; guarded by mu
-	refusals uint64 // how often a header was forgotten; guarded by mu
+	header   string // empty until ask has been called; guarded by mu
+	refusals uint64 // the number of times header was invalidated; guarded by mu
 }
 
 func newLogin(o *Options) (*login, error) {
@@ -36,7 +36,7 @@ func newLogin(o *Options) (*login, error) {
 	return l, nil
 }
 
-// add says in a header who calls, unless something else says so already.
+// add sets the Authorization header, unless it is already set.
 func (l *login) add(ctx context.Context, h http.Header) error {
 	if l.ask == nil || h.Get("Authorization") != "" {
 		return nil
@@ -70,21 +70,21 @@ func (l *login) state() (header string, refusals uint64) {
 	return l.header, l.refusals
 }
 
-// attempt is about the credentials of one call, which may be sent several times.
+// attempt tracks the credentials of one call across retries.
 type attempt struct {
 	login    *login
-	refusals uint64 // as of when it was sent
-	renewed  bool   // the credentials were asked for again, and nothing has worked since
+	refusals uint64 // the value of login.refusals when the request was sent
+	renewed  bool   // the credentials were refreshed, and no request has succeeded since
 }
 
-// begins is called before the call is sent.
+// begins must be called before each request.
 func (a *attempt) begins() { _, a.refusals = a.login.state() }
 
-// worked is called when a node has served the call.
+// worked must be called when a request succeeds.
 func (a *attempt) worked() { a.renewed = false }
 
-// again tells whether to send the call again after an error, since a password may have been
-// changed. What a node refused is forgotten.
+// again reports whether to retry after err because the password may have been rotated. If so, it invalidates the
+// rejected credentials.
 func (a *attempt) again(err error) bool {
 	if !errors.Is(err, ErrUnauthenticated) || !a.login.changes || a.renewed {
 		return false
@@ -92,7 +92,7 @@ func (a *attempt) again(err error) bool {
 	a.renewed = true
 	a.login.mu.Lock()
 	defer a.login.mu.Unlock()
-	if a.login.refusals == a.refusals { // else somebody has noticed it before
+	if a.login.refusals == a.refusals { // otherwise another call has already invalidated them
 		a.login.header = ""
 		a.login.refusals++
 	}

@@ -9,16 +9,16 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 )
 
-// PutOption changes what a Put does, or a PutElements.
+// PutOption is an option for [Client.Put] and [Client.PutElements].
 type PutOption interface {
 	put(*kvv1.PutRequest)
 	PutElementsOption
 }
 
-// DeleteOption changes what a Delete does.
+// DeleteOption is an option for [Client.Delete], [Client.DeleteElements] and [Client.TakeElements].
 type DeleteOption interface{ delete(*kvv1.DeleteRequest) }
 
-// IncrementOption changes what an Increment does.
+// IncrementOption is an option for [Client.Increment], [Client.IncrementField] and [Client.IncrementScore].
 type IncrementOption interface{ increment(*kvv1.IncrementRequest) }
 
 type putOption func(*kvv1.PutRequest)
@@ -34,28 +34,28 @@ func (f putOption) putElements(r *kvv1.PutElementsRequest) {
 	r.IfAbsent = r.IfAbsent || p.IfAbsent
 }
 
-// TTL lets the key live for so long, a millisecond at least.
+// TTL sets the key's time to live, which must be at least 1 ms.
 func TTL(d time.Duration) PutOption {
 	return putOption(func(r *kvv1.PutRequest) { r.Ttl = durationpb.New(d) })
 }
 
-// KeepTTL keeps the expiry time that the key has, as PutElements does without it.
+// KeepTTL keeps the key's current TTL. [Client.PutElements] does this by default.
 func KeepTTL() PutOption { return putOption(func(r *kvv1.PutRequest) { r.KeepTtl = true }) }
 
-// IfAbsent puts only if there is no such key.
+// IfAbsent makes a write conditional on the key not existing.
 func IfAbsent() PutOption { return putOption(func(r *kvv1.PutRequest) { r.IfAbsent = true }) }
 
-// IfVersion puts or deletes only if the key has this version.
+// IfVersion makes a write or delete conditional on the key having this version.
 type IfVersion uint64
 
 func (v IfVersion) put(r *kvv1.PutRequest)                 { r.IfVersion = new(uint64(v)) }
 func (v IfVersion) putElements(r *kvv1.PutElementsRequest) { r.IfVersion = new(uint64(v)) }
 func (v IfVersion) delete(r *kvv1.DeleteRequest)           { r.IfVersion = new(uint64(v)) }
 
-// IdempotencyKey lets a write be executed once, even if the program sends it again with the
-// same key, as after a crash: then it gets the same answer. A partition remembers for 24
-// hours, and about the newest 8,000 writes. Without this option every call has a random key.
-// A step of a batch cannot have one.
+// IdempotencyKey ensures that a write is executed at most once, even if the application repeats it, for example after a
+// crash. A repeated write with the same idempotency key returns the original result. Each partition keeps results for
+// 24 hours, up to about 8,000 of the most recent writes. By default, every call uses a random key. An operation in a
+// batch cannot have its own key.
 type IdempotencyKey string
 
 func (k IdempotencyKey) put(r *kvv1.PutRequest)                 { r.IdempotencyKey = string(k) }
@@ -63,7 +63,7 @@ func (k IdempotencyKey) putElements(r *kvv1.PutElementsRequest) { r.IdempotencyK
 func (k IdempotencyKey) delete(r *kvv1.DeleteRequest)           { r.IdempotencyKey = string(k) }
 func (k IdempotencyKey) increment(r *kvv1.IncrementRequest)     { r.IdempotencyKey = string(k) }
 
-// randomKey makes the idempotency key of a call.
+// randomKey returns the default idempotency key for a call.
 func randomKey() IdempotencyKey { return IdempotencyKey(rand.Text()) }
 
 func putRequest(key string, value []byte, options []PutOption) *kvv1.PutRequest {

@@ -15,40 +15,40 @@ import (
 )
 
 const (
-	// refreshAfter is how long the map of the cluster counts as new.
+	// refreshAfter is how long the cluster map is cached.
 	refreshAfter = 15 * time.Second
-	// refreshPause is the shortest time from one refresh to the next.
+	// refreshPause is the minimum interval between refreshes.
 	refreshPause = 100 * time.Millisecond
-	// refreshTimeout bounds one refresh.
+	// refreshTimeout is the timeout of one refresh request.
 	refreshTimeout = time.Second
 )
 
-// route knows where to send calls.
+// route caches the cluster map and selects the nodes for each call.
 type route struct {
-	given []string // the addresses that New got
-	only  bool     // there are no others
-	// databases: all nodes know those above 0.
+	given []string // the addresses passed to New
+	only  bool     // use only the given addresses
+	// databases is set once all nodes are known to support databases other than 0.
 	databases atomic.Bool
-	// whole: database 0 lies in one partition, as all others do.
+	// whole is set if database 0 is a single-partition database, like all others.
 	whole atomic.Bool
 
 	mu         sync.Mutex
 	members    []string // addresses of all nodes; guarded by mu
-	leaders    []leader // by the slots of their partitions; guarded by mu
+	leaders    []leader // sorted by slot; guarded by mu
 	asked      time.Time
-	stale      bool // a call failed since
+	stale      bool // a call has failed since the last refresh
 	refreshing bool
 }
 
-// leader is who leads the partition with the slots from the last one's on.
+// leader is the leader of one partition, whose slots begin after those of the previous entry.
 type leader struct {
-	last    uint32 // of its slots
+	last    uint32 // the partition's last slot
 	address string // "" if unknown
 }
 
 func (t *route) init(addresses []string, only bool) { t.given, t.only = slices.Clone(addresses), only }
 
-// candidates returns the nodes to try for a key, best first.
+// candidates returns the nodes to try for a key, in order of preference.
 func (t *route) candidates(key string) []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -69,7 +69,7 @@ func (t *route) candidates(key string) []string {
 	return out
 }
 
-// due tells whether the map should be asked for now, by the caller.
+// due reports whether the caller should refresh the cluster map now.
 func (t *route) due() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -81,14 +81,14 @@ func (t *route) due() bool {
 	return true
 }
 
-// suspect notes that what the route says led a call astray.
+// suspect marks the cluster map as stale after a failed call.
 func (t *route) suspect() {
 	t.mu.Lock()
 	t.stale = true
 	t.mu.Unlock()
 }
 
-// learn takes over what a node says; nil if none answered.
+// learn stores the result of a refresh. r is nil if no node responded.
 func (t *route) learn(r *kvv1.ClusterResponse) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -115,7 +115,7 @@ func (t *route) learn(r *kvv1.ClusterResponse) {
 	slices.SortFunc(t.leaders, func(a, b leader) int { return cmp.Compare(a.last, b.last) })
 }
 
-// refresh asks for the map if that is due. Only the very first call waits for it.
+// refresh fetches the cluster map if a refresh is due. Only the first refresh blocks the caller.
 func (c *Client) refresh(ctx context.Context) {
 	if !c.route.due() {
 		return
@@ -131,7 +131,7 @@ func (c *Client) refresh(ctx context.Context) {
 				break
 			}
 			if errors.Is(translate(err, true), ErrPermissionDenied) {
-				found = &kvv1.ClusterResponse{} // any node serves any key: it goes without
+				found = &kvv1.ClusterResponse{} // every node serves every key, so the map is optional
 				break
 			}
 		}

@@ -10,37 +10,36 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 )
 
-// Scan gives the keys that begin with prefix, without values. A key that is there from
-// the beginning to the end comes exactly once, unless a node fails meanwhile: then some
-// may come again. An error is the last that comes.
+// Scan iterates over the keys with the given prefix, without their values. A key that exists throughout the scan is
+// returned exactly once, except that some keys may be repeated if a node fails. The iteration ends after an error.
 func (c *Client) Scan(ctx context.Context, prefix string) iter.Seq2[Item, error] {
 	return pages(ctx, c, func(ctx context.Context, address string, page []byte) (*connect.ServerStreamForClient[kvv1.ScanResponse], error) {
 		return c.service(address, longestValue).Scan(ctx, about(c, &kvv1.ScanRequest{Prefix: []byte(prefix), PageToken: page}))
 	})
 }
 
-// Dump gives the keys that begin with prefix, with values. It is no snapshot of one
-// moment; otherwise it is as Scan. It ends with ErrWrongType if one holds no String.
+// Dump is like [Client.Scan], but includes values. It is not a point-in-time snapshot. It ends with [ErrWrongType] at
+// the first key that is not a [String].
 func (c *Client) Dump(ctx context.Context, prefix string) iter.Seq2[Item, error] {
 	return pages(ctx, c, func(ctx context.Context, address string, page []byte) (*connect.ServerStreamForClient[kvv1.DumpResponse], error) {
 		return c.service(address, longestValue).Dump(ctx, about(c, &kvv1.DumpRequest{Prefix: []byte(prefix), PageToken: page}))
 	})
 }
 
-// DumpAll is Dump for keys of all types. What has many elements comes as several items: see Item.
+// DumpAll is like [Client.Dump], but supports all types. A large collection is split across several items; see [Item].
 func (c *Client) DumpAll(ctx context.Context, prefix string) iter.Seq2[Item, error] {
 	return pages(ctx, c, func(ctx context.Context, address string, page []byte) (*connect.ServerStreamForClient[kvv1.DumpResponse], error) {
 		return c.service(address, longestValue).Dump(ctx, about(c, &kvv1.DumpRequest{Prefix: []byte(prefix), PageToken: page, WithElements: true}))
 	})
 }
 
-// message is what ScanResponse and DumpResponse have in common.
+// message is implemented by ScanResponse and DumpResponse.
 type message interface {
 	GetItems() []*kvv1.KeyValue
 	GetPageToken() []byte
 }
 
-// pages reads a stream to its end, and goes on with another node where one breaks.
+// pages reads a stream to its end, resuming on another node if the stream breaks.
 func pages[M any, P interface {
 	*M
 	message
@@ -90,5 +89,5 @@ func pages[M any, P interface {
 	}
 }
 
-// maxFailures is how often in a row a stream may break before its reader is told.
+// maxFailures is the number of consecutive stream failures tolerated before the error is returned.
 const maxFailures = 20

@@ -2,12 +2,11 @@ package client
 
 import "time"
 
-// silenceLimit is how long a node may send nothing on a watch, not even a heartbeat,
-// before another one is asked: three heartbeats.
+// silenceLimit is how long a watch waits for a message before switching to another node: three heartbeat intervals.
 const silenceLimit = 15 * time.Second
 
-// silence gives a stream up when nothing comes any more. A node without a leader to ask
-// sends nothing either, and another one may know better.
+// silence cancels an idle stream. A node that cannot reach a leader also sends nothing, and another node may be able to
+// reach it.
 type silence struct{ timer *time.Timer }
 
 func newSilence(giveUp func()) silence { return silence{time.AfterFunc(silenceLimit, giveUp)} }

@@ -7,35 +7,37 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 )
 
-// Topology says who is in a cluster, and who leads what.
+// Topology describes the nodes and partitions of a cluster.
 type Topology struct {
 	ClusterID string
-	// Copies is how many there are of every key.
+	// Copies is the replication factor: the number of replicas of each partition.
 	Copies int
 	Nodes  []Node
-	// Partitions are in the order of their slots.
+	// Partitions is sorted by slot.
 	Partitions []Partition
 }
 
-// Node is a member of a cluster. Addresses are host:port, or empty.
+// Node is a member of a cluster. Each address is either host:port or empty.
 type Node struct {
 	ID, Name, Zone string
 	// State is Active, Leaving or Lost.
 	State string
-	// HTTPAddress is for this package, RedisAddress for Redis clients, ClusterAddress for those of Redis Cluster.
+	// HTTPAddress serves this package, RedisAddress serves Redis clients, and ClusterAddress serves Redis Cluster
+	// clients.
 	HTTPAddress, RedisAddress, ClusterAddress string
 }
 
-// Partition has the keys of neighbouring slots.
+// Partition is a contiguous range of hash slots.
 type Partition struct {
 	FirstSlot, LastSlot int
-	// Leader is the name of the node that leads it; empty during an election.
+	// Leader is the name of the leader's node. It is empty during an election.
 	Leader string
-	// Voters are the names of the nodes whose copies count for a majority.
+	// Voters lists the names of the nodes with voting replicas.
 	Voters []string
 }
 
-// Topology returns who is in the cluster and who leads each partition, as the node that answers knows it.
+// Topology returns the members of the cluster and the leader of each partition, as seen by the node that serves the
+// call.
 func (c *Client) Topology(ctx context.Context) (Topology, error) {
 	r, err := c.Cluster(ctx)
 	if err != nil {
@@ -64,7 +66,7 @@ func topologyOf(r *kvv1.ClusterResponse) Topology {
 	return t
 }
 
-// Event is what a change did.
+// Event is the kind of a [Change], as a string.
 type Event string
 
 // The events of a watch.
@@ -72,12 +74,12 @@ const (
 	EventPut    Event = "put"
 	EventDelete Event = "delete"
 	EventExpire Event = "expire"
-	// EventClear: all keys of one partition were deleted; the change has no key.
+	// EventClear means that all keys in one partition were deleted. The change has no key.
 	EventClear Event = "clear"
 )
 
-// Event returns what the change did: Kind in a type of this package, which prints well. It is empty for what a later
-// version of the nodes may tell.
+// Event returns the change's Kind as a printable string. It is empty for kinds that this version of the package does
+// not know.
 func (c Change) Event() Event {
 	return map[ChangeKind]Event{Put: EventPut, Deleted: EventDelete, Expired: EventExpire, Cleared: EventClear}[c.Kind]
 }

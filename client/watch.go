@@ -10,20 +10,20 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 )
 
-// Change is a change of a key.
+// Change is one change reported by a watch.
 type Change struct {
 	Kind ChangeKind
-	// Item is the key and, of a Put, what it holds since.
+	// Item holds the key and, for a [Put], its new value.
 	Item Item
-	// ValueOmitted: the value was too long to be kept for watches. Get it. Of elements it is also set if there are
-	// many, or if the key has changed again.
+	// ValueOmitted means that Item lacks the value; read the key to get it. This happens if the value is too large to
+	// retain for watches, or if a collection has many elements or has changed again since.
 	ValueOmitted bool
-	// Token goes on after this change: see After. It is set on the last change of those
-	// that came together.
+	// Token resumes a watch after this change; see [After]. Changes arrive in batches, and only the last change of each
+	// batch has a token.
 	Token []byte
 }
 
-// ChangeKind says what a change did.
+// ChangeKind is the kind of a [Change].
 type ChangeKind = kvv1.Event_Kind
 
 // The kinds of changes.
@@ -31,34 +31,34 @@ const (
 	Put     = kvv1.Event_KIND_PUT
 	Deleted = kvv1.Event_KIND_DELETE
 	Expired = kvv1.Event_KIND_EXPIRE
-	// Cleared: all keys of one partition were deleted; the change has no key.
+	// Cleared means that all keys in one partition were deleted. The change has no key.
 	Cleared = kvv1.Event_KIND_CLEAR
 )
 
-// WatchOption says where a watch begins.
+// WatchOption sets where a watch starts.
 type WatchOption func(*kvv1.WatchRequest)
 
-// AfterVersion begins after the change that gave the key this version. It is for Watch
-// only, not for WatchPrefix.
+// AfterVersion starts a watch after the change that created this version of the key. It works with [Client.Watch], but
+// not with [Client.WatchPrefix].
 func AfterVersion(version uint64) WatchOption {
 	return func(r *kvv1.WatchRequest) { r.Start = &kvv1.WatchRequest_AfterVersion{AfterVersion: version} }
 }
 
-// After goes on after a change that had this token.
+// After resumes a watch after the change with this token.
 func After(token []byte) WatchOption {
 	return func(r *kvv1.WatchRequest) { r.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: token} }
 }
 
-// Watch gives the changes of a key from now on, or from where an option says, until ctx
-// ends or the caller stops. Every change comes once and in order, also while leaders
-// change and nodes fail. An error is the last that comes; ErrCompacted means that changes
-// were missed, because the cluster does not keep them for ever.
+// Watch iterates over the changes to a key until ctx ends or the caller stops. It starts with the next change, unless
+// an option selects an earlier position. Changes are delivered exactly once and in order, even across leader changes
+// and node failures. The iteration ends after an error. [ErrCompacted] means that the watch missed changes that the
+// cluster no longer retains.
 func (c *Client) Watch(ctx context.Context, key string, options ...WatchOption) iter.Seq2[Change, error] {
 	return c.watch(ctx, &kvv1.WatchRequest{Target: &kvv1.WatchRequest_Key{Key: []byte(key)}}, options)
 }
 
-// WatchPrefix is Watch for all keys that begin with prefix. The changes of one key are in
-// order, those of different keys need not be.
+// WatchPrefix is like [Client.Watch] for all keys with the given prefix. Changes to the same key are ordered; changes
+// to different keys may not be.
 func (c *Client) WatchPrefix(ctx context.Context, prefix string, options ...WatchOption) iter.Seq2[Change, error] {
 	return c.watch(ctx, &kvv1.WatchRequest{Target: &kvv1.WatchRequest_Prefix{Prefix: []byte(prefix)}}, options)
 }
@@ -99,8 +99,8 @@ func (c *Client) watch(ctx context.Context, r *kvv1.WatchRequest, options []Watc
 	}
 }
 
-// watchOnce reads from one node and moves the request on with what comes, until the
-// stream breaks or the caller wants no more. It calls came for each message.
+// watchOnce reads from one node until the stream breaks or the caller stops, and keeps the resume token in r up to
+// date. It calls came for each message.
 func (c *Client) watchOnce(ctx context.Context, address string, r *kvv1.WatchRequest, came func(), yield func(Change) bool) (more bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -125,7 +125,7 @@ func (c *Client) watchOnce(ctx context.Context, address string, r *kvv1.WatchReq
 				return false, nil
 			}
 		}
-		silence.broken() // the caller may have taken its time
+		silence.broken() // time spent in the caller does not count as silence
 	}
 	if err := stream.Err(); err != nil {
 		return true, err

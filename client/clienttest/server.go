@@ -1,5 +1,5 @@
-// Package clienttest runs a real store inside of a test, for programs that use package client. It
-// starts in milliseconds, keeps everything in memory, and leaves nothing behind.
+// Package clienttest runs a real ringkv server inside a test, for code that uses package client. The server starts in
+// milliseconds, keeps its data in memory, and is cleaned up when the test ends.
 //
 //	func TestCart(t *testing.T) {
 //		server := clienttest.NewServer(t)
@@ -27,23 +27,23 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// Server is a cluster of one node, empty at first. Tests that run at the same time need no others: each has
-// its own.
+// Server is a single-node cluster that starts out empty. Servers are independent, so parallel tests can each have their
+// own.
 type Server struct {
 	t       testing.TB
 	address string
 }
 
-// Of a store that has little to do.
+// Sizes for a small data set.
 const (
 	partitions   = 4
 	segmentBytes = 1 << 20
 )
 
-// timing lets the node lead at once: there is no other to wait for.
+// timing lets the node elect itself immediately, because it has no peers to wait for.
 var timing = replica.Timing{Tick: 5 * time.Millisecond, HeartbeatTicks: 1, ElectionTicks: 2, PromiseTicks: 2}
 
-// NewServer starts a store that ends with the test.
+// NewServer starts a server that stops when the test ends.
 func NewServer(t testing.TB) *Server {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -56,16 +56,16 @@ func NewServer(t testing.TB) *Server {
 		Logger: slog.New(slog.DiscardHandler), Log: wal.Options{SegmentBytes: segmentBytes},
 	})
 	if err != nil {
-		_ = listener.Close() // nobody has come
+		_ = listener.Close() // no connections were accepted
 		t.Fatalf("clienttest: start a node: %v", err)
 	}
 	api := rpc.NewAPIServer(n, nil)
 	t.Cleanup(func() {
-		_ = api.Close() // whoever still waits is a client of the test
-		_ = n.Close()   // its disk ends here, too
+		_ = api.Close() // any remaining clients belong to the finished test
+		_ = n.Close()   // the in-memory disk is discarded anyway
 	})
 	if err := n.PublishMap(context.Background(), alone(n, address)); err != nil {
-		_ = listener.Close() // nobody has come
+		_ = listener.Close() // no connections were accepted
 		t.Fatalf("clienttest: make a cluster: %v", err)
 	}
 	go func() {
@@ -76,7 +76,7 @@ func NewServer(t testing.TB) *Server {
 	return &Server{t: t, address: address}
 }
 
-// alone describes a cluster of this node.
+// alone returns the cluster map of a single-node cluster.
 func alone(n *node.Node, address string) *cluster.Map {
 	m := &cluster.Map{
 		ClusterID: cluster.NewClusterID(), Epoch: 1, Revision: 1, Partitions: partitions, VirtualNodes: 1, ReplicationFactor: 1,
@@ -89,10 +89,10 @@ func alone(n *node.Node, address string) *cluster.Map {
 	return m
 }
 
-// Address is host:port for the Addresses of client.Options. HTTP and gRPC clients find the store there, too.
+// Address returns the server's host:port, for use in [client.Options] or with any HTTP or gRPC client.
 func (s *Server) Address() string { return s.address }
 
-// Client returns a new client of the store, which is closed when the test ends.
+// Client returns a new client for the server. It is closed when the test ends.
 func (s *Server) Client() *client.Client {
 	s.t.Helper()
 	c, err := client.New(s.address)
