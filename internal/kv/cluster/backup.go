@@ -5,12 +5,12 @@ import "context"
 // BackupPlace is where backups are kept.
 type BackupPlace struct {
 	// URL is s3://BUCKET or s3://BUCKET/FOLDER, or file:///FOLDER for a folder that all nodes see.
-	URL string `json:"url,omitempty"`
+	URL string `json:"url,omitempty" display:"long"`
 	// Endpoint is the https:// address of an S3-compatible store; empty: that of AWS.
-	Endpoint string `json:"endpoint,omitempty"`
+	Endpoint string `json:"endpoint,omitempty" display:"long"`
 	Region   string `json:"region,omitempty"`
 	// KMSKey is the key that the store encrypts with; empty: as the bucket says.
-	KMSKey string `json:"kmsKey,omitempty"`
+	KMSKey string `json:"kmsKey,omitempty" display:"long"`
 }
 
 // Backups says where the backups of a cluster go and when they are made.
@@ -69,7 +69,7 @@ const (
 // endpoints; find it with errors.As.
 type BackupProblem struct {
 	Reason  BackupReason `json:"reason"`
-	Message string       `json:"message"` // what is wrong, and what to do
+	Message string       `json:"message" display:"long"` // what is wrong, and what to do
 }
 
 // Error implements error.
@@ -95,7 +95,7 @@ type Backup struct {
 	Incomplete bool `json:"incomplete,omitempty"`
 	// Verified is when it was last read back whole; 0: never. Damage says what was wrong.
 	Verified Millis `json:"verified,omitempty"`
-	Damage   string `json:"damage,omitempty"`
+	Damage   string `json:"damage,omitempty" display:"long"`
 	// RestorableTo is up to which moment the log after it is archived without a gap; Taken if
 	// there is none.
 	RestorableTo Millis `json:"restorableTo,omitempty"`

@@ -215,7 +215,7 @@ func (c *Client) do(ctx context.Context, method, name string, body, into any) er
 	case json.Unmarshal(b, into) != nil:
 		return notOfANode(resp)
 	}
-	showable(reflect.ValueOf(into))
+	showable(reflect.ValueOf(into), maxText)
 	return nil
 }
 
@@ -233,10 +233,10 @@ func remoteError(resp *http.Response, body []byte) error {
 		return notOfANode(resp)
 	}
 	if e.Problem != nil {
-		showable(reflect.ValueOf(e.Problem))
+		showable(reflect.ValueOf(e.Problem), maxText)
 		return e.Problem
 	}
-	text := showableText(e.Error)
+	text := showableText(e.Error, maxMessage)
 	for _, k := range kinds {
 		if k.name == e.Kind {
 			return &remote{text: text, kind: k.err}
@@ -254,36 +254,43 @@ type remote struct {
 func (e *remote) Error() string { return e.text }
 func (e *remote) Unwrap() error { return e.kind }
 
-// maxText bounds in bytes each text that a node sends: it goes into logs, conditions and
-// terminals.
-const maxText = 256
+// Strings from a node end up in logs, conditions and terminals, so their length in bytes is limited.
+const (
+	maxText = 256
+	// maxMessage is for errors, which may quote a URL and an object store's response before they say what to do.
+	maxMessage = 4096
+)
 
-// showable makes all texts of an answer such that people can be shown them. Fields with the tag `display:"-"` are
-// data for programs, and stay as they are.
-func showable(v reflect.Value) {
+// showable truncates the strings of a response to limit and makes them printable. Fields with the tag `display:"long"` get the
+// limit maxMessage. Those with `display:"-"` are data for programs, and are left unchanged.
+func showable(v reflect.Value, limit int) {
 	switch v.Kind() {
 	case reflect.Pointer:
-		showable(v.Elem()) // of nil it is the zero Value, of kind Invalid
+		showable(v.Elem(), limit) // of nil it is the zero Value, of kind Invalid
 	case reflect.Struct:
 		for i := range v.NumField() {
-			if v.Type().Field(i).Tag.Get("display") != "-" {
-				showable(v.Field(i))
+			switch v.Type().Field(i).Tag.Get("display") {
+			case "-":
+			case "long":
+				showable(v.Field(i), maxMessage)
+			default:
+				showable(v.Field(i), limit)
 			}
 		}
 	case reflect.Slice:
 		for i := range v.Len() {
-			showable(v.Index(i))
+			showable(v.Index(i), limit)
 		}
 	case reflect.String:
-		v.SetString(showableText(v.String()))
+		v.SetString(showableText(v.String(), limit))
 	}
 }
 
-// showableText cuts a text to maxText bytes and replaces what is not printable.
-func showableText(s string) string {
+// showableText truncates a string to limit bytes and replaces unprintable characters.
+func showableText(s string, limit int) string {
 	const more = "..."
-	if len(s) > maxText {
-		end := maxText - len(more)
+	if len(s) > limit {
+		end := limit - len(more)
 		for !utf8.RuneStart(s[end]) && end > 0 {
 			end--
 		}

@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"bytes"
+	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -71,4 +72,24 @@ func TestTheSpecOfABackupArrivesComplete(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, spec, found.Spec)
 	require.Len(t, found.Backup.Name, maxText)
+}
+
+func TestErrorsOfTheObjectStoreArriveComplete(t *testing.T) {
+	message := strings.Repeat("not authorized ", 60) + "to perform s3:PutObject"
+	problem := &cluster.BackupProblem{Reason: cluster.BackupFailed, Message: message}
+	for _, body := range []errorBody{{Error: message}, {Error: message, Problem: problem}} {
+		srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Accept-Encoding", "gzip")
+			w.WriteHeader(http.StatusInternalServerError)
+			_ = json.NewEncoder(w).Encode(body)
+		}))
+		client := NewClient(strings.TrimPrefix(srv.URL, "http://"))
+		_, err := client.FindBackup(t.Context(), cluster.RestoreWish{})
+		require.ErrorContains(t, err, message)
+		client.Close()
+		srv.Close()
+	}
+	got, err := serve(t, &scripted{status: cluster.NodeStatus{Restore: &cluster.RestoreProgress{Problem: problem}}}).Status(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, problem, got.Restore.Problem)
 }
