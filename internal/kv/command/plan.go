@@ -107,7 +107,7 @@ func (r *Router) Plan(c *Call, now int64, random uint64, reached [][]byte) (p *P
 		}
 	}
 	everything := false
-	if c.Spec.Naming {
+	if c.Spec.Naming || c.Spec.Scope == Partitions && c.Spec.Apart == nil {
 		if everything, problem = p.addEverything(commands, apart || swaps); problem != "" {
 			return nil, problem
 		}

@@ -134,6 +134,9 @@ func (r *Router) route(dst []Part, c *Call) []Part {
 		if c.Spec.Apart != nil {
 			return r.routeDatabases(dst, c)
 		}
+		if r.Spreads && c.Spec.Flags&Whole != 0 && !c.Cluster {
+			return append(dst, Part{Partition: Several, Call: c})
+		}
 		for p := range r.Partitions {
 			if r.exists(p) {
 				dst = append(dst, Part{Partition: p, Call: c.NewPart(c.Args)})

@@ -162,8 +162,7 @@ const (
 	WholeDatabase
 	// PubSub commands are about messages.
 	PubSub
-	// Whole ones write all of their keys at one moment, also those of several partitions, once all nodes
-	// know how. They have the scope Keys.
+	// Whole commands write atomically across partitions, if all nodes support that. Their scope is Keys or Partitions.
 	Whole
 	// Inner commands are those of nodes that may be in programs which nodes make.
 	Inner

@@ -87,6 +87,71 @@ func TestTheArchivedLogLeadsToTheStateOfTheCopies(t *testing.T) {
 	}
 }
 
+// A transaction's lock delays the flush in one partition, so there is a recovery point at which the others could be empty already.
+func TestNoRecoveryPointIsInsideAFlush(t *testing.T) {
+	t.Parallel()
+	place := cluster.BackupPlace{URL: "file://" + t.TempDir()}
+	s := seatOn(t, t.TempDir())
+	s.openBackups = openFolder
+	s.start()
+	m := testMap([]*seat{s}, 4, 1)
+	m.BatchFormat = command.LatestFormat
+	m.Settings.Backups = cluster.Backups{Place: place, LogSeconds: 1}
+	publish(t, m, s)
+	waitReady(t, s)
+	backUp(t, m, s.node)
+	moment := func() cluster.Millis { // after all earlier entries, and before all later ones
+		now := cluster.MillisOf(time.Now())
+		require.Eventually(t, func() bool { return cluster.MillisOf(time.Now()) > now }, patience, time.Millisecond)
+		return now
+	}
+	moment()
+	keysAt := map[cluster.Millis]int{}
+	var last cluster.Millis
+	for _, flush := range []string{"FLUSHALL", "ringkv.flushdb"} {
+		require.Equal(t, "+OK\r\n", s.do("MSET", "a", "1", "b", "1", "c", "1", "d", "1")) // one in each partition
+		plan, _ := s.node.view.Load().router.Plan(s.newCall("MSET", "d", "2", "a", "2"), 1, 1, nil)
+		locked, id := plan.Places[0], []byte(flush[:8])
+		step := func(spec *command.Spec, args [][]byte) {
+			replies := make(chan []byte, 1)
+			s.node.carry(locked.Partition, spec, args, s.node.clock.Monotonic()+patience.Nanoseconds(), func(r []byte) { replies <- r })
+			require.Equal(t, "*0\r\n", string(<-replies))
+		}
+		step(plan.Lock(locked, &command.Lock{ID: id, Node: string(s.node.id)}))
+		c := s.newCall(flush)
+		s.node.Submit([]*command.Call{c})
+		require.Eventually(t, func() bool { // the flush has reached the first partition
+			first := s.node.replica(0).Store()
+			first.RLock()
+			defer first.RUnlock()
+			return first.Documents(store.Transactions) > 0 || first.Len() == 0
+		}, patience, time.Millisecond)
+		keysAt[moment()] = 4
+		step(plan.Release(locked, id))
+		require.Equal(t, "+OK\r\n", string(c.Wait()))
+		last = moment()
+		keysAt[last] = 0
+	}
+
+	b, err := openFolder(place)
+	require.NoError(t, err)
+	require.Eventually(t, func() bool {
+		backups, err := backup.List(t.Context(), b, m.ClusterID)
+		return err == nil && backups[0].RestorableTo >= last
+	}, patience, 50*time.Millisecond)
+	for at, want := range keysAt {
+		past, err := backup.At(t.Context(), b, at, t.TempDir(), m.ClusterID)
+		require.NoError(t, err)
+		keys := 0
+		for partition := range past.Partitions() {
+			st, err := past.Store(t.Context(), partition)
+			require.NoError(t, err)
+			keys += st.Len()
+		}
+		require.Equal(t, want, keys)
+	}
+}
+
 // backUp puts the state of a node's replicas into the place.
 func backUp(t *testing.T, m *cluster.Map, n *Node) {
 	b, err := openFolder(m.Settings.Backups.Place)

@@ -324,21 +324,23 @@ var Commands = []*command.Spec{
 	},
 	{
 		Name: "flushall", Syntax: "[ASYNC | SYNC]", Arity: -1,
-		Flags: command.Write, Category: command.CategoryKeyspace | command.CategoryDangerous, Scope: command.Partitions, Merge: command.MergeOK,
+		Flags: command.Write | command.Whole, Category: command.CategoryKeyspace | command.CategoryDangerous,
+		Scope: command.Partitions, Merge: command.MergeOK,
 		Run:   flushAll,
 		Group: "server", Since: "1.0.0",
 		Summary:    "Deletes all keys of all databases.",
 		Tips:       []string{"request_policy:all_shards", "response_policy:all_succeeded"},
-		Difference: "The partitions are emptied each for itself, a moment apart. SYNC and ASYNC are the same. A user needs the right to write all keys (~*).",
+		Difference: "On the cluster port it is atomic only within each partition. SYNC and ASYNC are the same. A user needs the right to write all keys (~*).",
 	},
 	{
 		Name: "flushdb", Syntax: "[ASYNC | SYNC]", Arity: -1,
-		Flags: command.Write | command.WholeDatabase, Category: command.CategoryKeyspace | command.CategoryDangerous, Scope: command.Partitions, Merge: command.MergeOK,
+		Flags: command.Write | command.Whole | command.WholeDatabase, Category: command.CategoryKeyspace | command.CategoryDangerous,
+		Scope: command.Partitions, Merge: command.MergeOK,
 		Run:   flushDatabase,
 		Group: "server", Since: "1.0.0", Complexity: "O(N) for N keys",
 		Summary:    "Deletes all keys of the database.",
 		Tips:       []string{"request_policy:all_shards", "response_policy:all_succeeded"},
-		Difference: "The partitions are emptied each for itself, a moment apart. SYNC and ASYNC are the same. A user needs the right to write all keys (~*).",
+		Difference: "On the cluster port it is atomic only within each partition. SYNC and ASYNC are the same. A user needs the right to write all keys (~*).",
 	},
 	{
 		Name: "swapdb", Syntax: "index1 index2", Arity: 3,
@@ -352,7 +354,7 @@ var Commands = []*command.Spec{
 	// that do not would delete those as well.
 	{
 		Name: "ringkv.flushdb", Arity: -1, Format: 4,
-		Flags: command.Write | command.Internal, Scope: command.Partitions, Merge: command.MergeOK,
+		Flags: command.Write | command.Whole | command.Internal, Scope: command.Partitions, Merge: command.MergeOK,
 		Run:   flushDatabase,
 		Asked: func(args [][]byte) [][]byte { return append([][]byte{[]byte("flushdb")}, args[1:]...) },
 	},
