@@ -1,36 +1,38 @@
 package v1alpha1
 
-// AccessSpec says who may use the cluster. Without it everybody may who reaches its ports.
+// AccessSpec configures client authentication. Without it, any client that can reach the cluster
+// has full access.
 type AccessSpec struct {
-	// Required: clients must log in.
-	// Optional: logins are checked, and clients that send none are served all the same.
-	// It is for the time in which you give a running cluster's applications their password.
-	// Open: everybody may do everything. Any password is accepted.
-	// A change takes effect at once.
+	// Whether clients must authenticate. Changes take effect immediately.
+	// Required: clients must authenticate.
+	// Optional: credentials are checked, but clients that send none are still served. Use this while
+	// you distribute passwords to the applications of a running cluster.
+	// Open: every client has full access, and any password is accepted.
 	// +kubebuilder:default=Required
 	// +kubebuilder:validation:Enum=Open;Optional;Required
 	// +optional
 	Mode AccessMode `json:"mode,omitempty"`
 
-	// Name of the Secret with the password of the user default, who may do everything.
-	// Its key password has at least 16 characters. To replace a password without an
-	// outage, put the old one into previousPassword until no application uses it any more.
-	// If not set, it is NAME-access. If there is no such Secret, the operator makes it,
-	// with a random password.
+	// Name of the Secret that holds the password of the user "default", which has full access. Its
+	// `password` key must have at least 16 characters. To rotate the password without downtime, keep
+	// the old one in `previousPassword` until no application uses it. Defaults to NAME-access. If the
+	// Secret does not exist, the operator creates it with a random password.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	SecretName string `json:"secretName,omitempty"`
 
-	// Open: everybody may read the nodes' metrics. Required: only users who may run INFO.
-	// A change replaces the pods one at a time.
+	// Whether the nodes' metrics endpoint requires authentication. Changing it triggers a rolling
+	// restart.
+	// Open: anyone can read the metrics.
+	// Required: only users with permission to run INFO can read them.
 	// +kubebuilder:default=Open
 	// +kubebuilder:validation:Enum=Open;Required
 	// +optional
 	Metrics AccessMode `json:"metrics,omitempty"`
 }
 
-// AccessMode says whom the cluster serves.
+// AccessMode determines whether clients must authenticate.
 type AccessMode string
 
 // The access modes.
@@ -40,13 +42,13 @@ const (
 	AccessRequired AccessMode = "Required"
 )
 
-// AccessStatus tells who may use the cluster.
+// AccessStatus reports the authentication settings that the nodes have applied.
 type AccessStatus struct {
-	// Mode in force on the nodes.
+	// Authentication mode that the nodes have applied.
 	// +optional
 	Mode AccessMode `json:"mode,omitempty"`
 
-	// Version of the list of users that is in force. Every change of a user raises it.
+	// Revision of the user list that the nodes have applied. It increases with every change to a user.
 	// +optional
 	Revision int64 `json:"revision,omitempty"`
 }

@@ -4,98 +4,100 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// BackupPlace is where backups are kept.
+// BackupPlace is a backup location.
 //
-// +kubebuilder:validation:XValidation:rule="self.url.matches('^(s3://[a-z0-9][-a-z0-9.]{1,61}[a-z0-9](/[^?#]*)?|file:///[^?#]*)$')",message="url must be s3://BUCKET or s3://BUCKET/FOLDER, or file:///FOLDER for a folder on the volume that volumeClaimName names"
-// +kubebuilder:validation:XValidation:rule="self.url.startsWith('file:') == has(self.volumeClaimName)",message="url file:///FOLDER and volumeClaimName go together: the folder is on that volume, which all pods mount"
-// +kubebuilder:validation:XValidation:rule="!self.url.startsWith('file:') || (!has(self.endpoint) && !has(self.region) && !has(self.secretName))",message="endpoint, region and secretName are for url s3://BUCKET only"
+// +kubebuilder:validation:XValidation:rule="self.url.matches('^(s3://[a-z0-9][-a-z0-9.]{1,61}[a-z0-9](/[^?#]*)?|file:///[^?#]*)$')",message="url must be s3://BUCKET or s3://BUCKET/PREFIX, or file:///PATH for a directory on the volume named by volumeClaimName"
+// +kubebuilder:validation:XValidation:rule="self.url.startsWith('file:') == has(self.volumeClaimName)",message="a file:// url and volumeClaimName must be set together: the directory is on that volume, which all pods mount"
+// +kubebuilder:validation:XValidation:rule="!self.url.startsWith('file:') || (!has(self.endpoint) && !has(self.region) && !has(self.secretName))",message="endpoint, region and secretName require an s3:// url"
 type BackupPlace struct {
-	// s3://BUCKET or s3://BUCKET/FOLDER for Amazon S3 and stores like it, or file:///FOLDER for a
-	// folder on the volume that volumeClaimName names. Several clusters may share a place.
+	// Backup location: s3://BUCKET or s3://BUCKET/PREFIX for Amazon S3 and compatible object stores,
+	// or file:///PATH for a directory on the volume named by volumeClaimName. Several clusters can
+	// share a location.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=1024
 	// +required
 	URL string `json:"url"`
 
-	// Address of the store, such as https://s3.example.com. If not set, it is that of Amazon S3.
+	// Endpoint of the object store, such as https://s3.example.com. Defaults to Amazon S3.
 	// +kubebuilder:validation:MaxLength=512
-	// +kubebuilder:validation:XValidation:rule="self.matches('^https?://[^/?# ]+/?$')",message="endpoint must be an address such as https://s3.example.com, without the bucket"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^https?://[^/?# ]+/?$')",message="endpoint must be a URL such as https://s3.example.com, without the bucket"
 	// +optional
 	Endpoint string `json:"endpoint,omitempty"`
 
-	// Region of the bucket, if the store has regions and does not tell which.
+	// Region of the bucket. Set it only if automatic detection fails.
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Region string `json:"region,omitempty"`
 
-	// Name of the Secret with the credentials, in the namespace of the KVCluster. Its keys are
-	// AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. The nodes take up new credentials in the same
-	// Secret without a restart, within two minutes. Another name replaces the pods one at a time.
-	// If not set, the pods' own identity counts: see serviceAccountAnnotations.
+	// Name of a Secret in the KVCluster's namespace with the keys AWS_ACCESS_KEY_ID and
+	// AWS_SECRET_ACCESS_KEY. The nodes reload updated credentials within two minutes, without a
+	// restart. Changing the name triggers a rolling restart. If unset, the pods use their workload
+	// identity; see serviceAccountAnnotations.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	SecretName string `json:"secretName,omitempty"`
 
-	// Name of a PersistentVolumeClaim that all pods can mount at the same time (ReadWriteMany), in
-	// the namespace of the KVCluster. Only with url file:///FOLDER. Another name replaces the pods
-	// one at a time.
+	// Name of a ReadWriteMany PersistentVolumeClaim in the KVCluster's namespace, which all pods
+	// mount. Required for a file:// URL, and not allowed otherwise. Changing it triggers a rolling
+	// restart.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	VolumeClaimName string `json:"volumeClaimName,omitempty"`
 }
 
-// BackupSpec says where the backups of the cluster go, and when they are made.
+// BackupSpec configures the location, schedule and retention of backups.
 type BackupSpec struct {
 	BackupPlace `json:",inline"`
 
-	// When a backup is made: minute, hour, day, month and weekday as in cron, in UTC. An empty
-	// text means that backups are only made when somebody asks for one, with a KVBackup or with
-	// `kubectl kv backup now`.
+	// Backup schedule in cron format (minute, hour, day of month, month, day of week), in UTC. An
+	// empty string disables scheduled backups. You can still take one by creating a KVBackup or
+	// running `kubectl kv backup now`.
 	// +kubebuilder:default="0 3 * * *"
 	// +kubebuilder:validation:MaxLength=100
-	// +kubebuilder:validation:XValidation:rule="self == '' || self.matches('^[^ ]+( [^ ]+){4}$')",message="schedule must have five fields with one space between them: minute, hour, day, month, weekday, such as 0 3 * * * (there are no seconds, and no words such as @daily)"
-	// +kubebuilder:validation:XValidation:rule="self.split(' ').size() != 5 || [0, 1, 2, 3, 4].all(i, self.split(' ')[i].matches('^(([*]|N(-N)?)(/[1-9][0-9]*)?(,|$))+$'.replace('N', ['[0-5]?[0-9]', '([01]?[0-9]|2[0-3])', '(0?[1-9]|[12][0-9]|3[01])', '(0?[1-9]|1[0-2]|[A-Za-z]{3})', '([0-6]|[A-Za-z]{3})'][i])))",message="schedule has a value that cannot be: minute is 0-59, hour 0-23, day 1-31, month 1-12 or JAN-DEC, weekday 0-6 or SUN-SAT (0 is Sunday)"
+	// +kubebuilder:validation:XValidation:rule="self == '' || self.matches('^[^ ]+( [^ ]+){4}$')",message="schedule must have five fields separated by single spaces (minute, hour, day, month, weekday), such as 0 3 * * *; seconds and macros such as @daily are not supported"
+	// +kubebuilder:validation:XValidation:rule="self.split(' ').size() != 5 || [0, 1, 2, 3, 4].all(i, self.split(' ')[i].matches('^(([*]|N(-N)?)(/[1-9][0-9]*)?(,|$))+$'.replace('N', ['[0-5]?[0-9]', '([01]?[0-9]|2[0-3])', '(0?[1-9]|[12][0-9]|3[01])', '(0?[1-9]|1[0-2]|[A-Za-z]{3})', '([0-6]|[A-Za-z]{3})'][i])))",message="schedule has an invalid value: use minute 0-59, hour 0-23, day 1-31, month 1-12 or JAN-DEC, weekday 0-6 or SUN-SAT (0 is Sunday)"
 	// +optional
 	Schedule *string `json:"schedule,omitempty"`
 
-	// How long backups are kept.
+	// Retention policy for backups.
 	// +kubebuilder:default={}
 	// +optional
 	Keep BackupKeepSpec `json:"keep,omitzero"`
 
-	// Archives the log between backups as well, so that the cluster can be restored to any second.
-	// An empty field (log: {}) is enough. Without it, a restore goes back to a backup.
+	// Enables log archiving for point-in-time recovery. Use `log: {}` for the defaults. Without it,
+	// you can restore only to the time of a backup.
 	// +optional
 	Log *BackupLogSpec `json:"log,omitempty"`
 
-	// How often the newest backup is read back whole, to see that it can be restored.
+	// How often to read the latest backup in full, to verify that it can be restored.
 	// +kubebuilder:default=Weekly
 	// +optional
 	Verify BackupVerify `json:"verify,omitempty"`
 
-	// How the store encrypts what it keeps.
+	// Server-side encryption settings for the object store.
 	// +optional
 	Encryption BackupEncryptionSpec `json:"encryption,omitzero"`
 
-	// Set to true to have one more backup made before the volumes are deleted with the KVCluster
-	// (storage.whenDeleted: Delete). What clients write after it began is lost, so stop them
-	// first. If it cannot be made within ten minutes, the KVCluster goes and the volumes stay.
+	// If true, a final backup is taken before the volumes are deleted with the KVCluster
+	// (storage.whenDeleted: Delete). Writes made after this backup starts are lost, so stop your
+	// clients first. If the backup does not complete within ten minutes, the KVCluster is deleted but
+	// the volumes are kept.
 	// +optional
 	Final bool `json:"final,omitempty"`
 }
 
-// BackupKeepSpec says how long backups are kept.
+// BackupKeepSpec is the retention policy for backups.
 type BackupKeepSpec struct {
-	// A backup is deleted when it is older than this many days; 0 means never.
+	// Number of days after which a backup is deleted. 0 keeps backups forever.
 	// +kubebuilder:default=14
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=36500
 	// +optional
 	Days *int32 `json:"days,omitempty"`
 
-	// Number of good backups that are kept in any case, however old they are.
+	// Minimum number of good backups to keep, regardless of their age.
 	// +kubebuilder:default=3
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=1000
@@ -103,31 +105,32 @@ type BackupKeepSpec struct {
 	AtLeast int32 `json:"atLeast,omitempty"`
 }
 
-// BackupLogSpec says how the log between backups is archived.
+// BackupLogSpec configures log archiving.
 type BackupLogSpec struct {
-	// How often each node archives what was written. If everything is lost at once, so is what was
-	// written since then. Each time is an upload, which stores charge for.
+	// Interval at which each node uploads its recent writes. If the whole cluster is lost, writes
+	// since the last upload are lost with it. A shorter interval means more requests, which object
+	// stores charge for.
 	// +kubebuilder:default="10s"
-	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('2s') && duration(self) <= duration('1h')",message="log.every must be from 2s to 1h"
+	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('2s') && duration(self) <= duration('1h')",message="log.every must be between 2s and 1h"
 	// +optional
 	Every metav1.Duration `json:"every,omitzero"`
 }
 
-// BackupEncryptionSpec says how the store encrypts what it keeps.
+// BackupEncryptionSpec configures server-side encryption in the object store.
 type BackupEncryptionSpec struct {
-	// Key of the store's key management, such as alias/backups. If not set, it is as the bucket
-	// says.
+	// KMS key to encrypt backups with, such as alias/backups. If unset, the bucket's default
+	// encryption applies.
 	// +kubebuilder:validation:MaxLength=2048
 	// +optional
 	KMSKey string `json:"kmsKey,omitempty"`
 }
 
-// BackupVerify is how often backups are read back.
+// BackupVerify is how often backups are verified.
 //
 // +kubebuilder:validation:Enum=Never;Daily;Weekly;Monthly
 type BackupVerify string
 
-// How often backups are read back.
+// The verification intervals.
 const (
 	VerifyNever   BackupVerify = "Never"
 	VerifyDaily   BackupVerify = "Daily"
@@ -135,129 +138,131 @@ const (
 	VerifyMonthly BackupVerify = "Monthly"
 )
 
-// RestoreSpec says what a new cluster begins with.
+// RestoreSpec selects the backup that a new cluster is restored from.
 //
-// +kubebuilder:validation:XValidation:rule="!has(self.ifNoBackup) || self.ifNoBackup != 'StartEmpty' || (!has(self.backup) && !has(self.time))",message="ifNoBackup: StartEmpty restores the newest state, if there is one: remove it, or remove backup and time"
+// +kubebuilder:validation:XValidation:rule="!has(self.ifNoBackup) || self.ifNoBackup != 'StartEmpty' || (!has(self.backup) && !has(self.time))",message="ifNoBackup: StartEmpty always restores the latest state and cannot be combined with backup or time: remove ifNoBackup, or remove backup and time"
 type RestoreSpec struct {
 	BackupPlace `json:",inline"`
 
-	// Cluster whose backups are restored: NAME or NAMESPACE/NAME of its KVCluster, or its cluster
-	// ID. Required if the location has backups of several clusters; status.restore.candidates then
-	// lists them. With ifNoBackup: StartEmpty the default is this KVCluster's namespace and name.
+	// Source cluster: the NAME or NAMESPACE/NAME of its KVCluster, or its cluster ID. Required if the
+	// location has backups of several clusters, which status.restore.candidates then lists. With
+	// ifNoBackup: StartEmpty, it defaults to this KVCluster's namespace and name.
 	// +kubebuilder:validation:MaxLength=128
 	// +optional
 	Cluster string `json:"cluster,omitempty"`
 
-	// What happens if the location has no backup of that cluster.
-	// Wait (the default): the cluster does not start, and the condition Degraded says why.
-	// StartEmpty: it starts empty, so that one manifest serves for the first installation and for
-	// recovery. It still waits if the location cannot be read. Retained volumes take precedence
+	// What to do if the location has no backup of the source cluster.
+	// Wait (default): the cluster does not start, and the Degraded condition gives the reason.
+	// StartEmpty: the cluster starts empty, so that one manifest works for both installation and
+	// recovery. It still waits if the location is unreadable, and retained volumes take precedence
 	// over backups. This is the only form of spec.restore that can be added to a running cluster.
 	// +kubebuilder:validation:Enum=Wait;StartEmpty
 	// +optional
 	IfNoBackup IfNoBackup `json:"ifNoBackup,omitempty"`
 
-	// Name of the backup. If several clusters in the place have one of this name, write
-	// CLUSTERID/NAME. If not set, it is the newest.
+	// Name of the backup to restore. Use CLUSTERID/NAME if several clusters in the location have a
+	// backup with this name. Defaults to the latest backup.
 	// +kubebuilder:validation:MaxLength=128
 	// +optional
 	Backup string `json:"backup,omitempty"`
 
-	// Moment to go back to, such as 2026-12-21T14:03:00Z. If not set, it is that of the backup.
+	// Target time for point-in-time recovery, such as 2026-12-21T14:03:00Z. Defaults to the time of
+	// the backup.
 	// +optional
 	Time *metav1.Time `json:"time,omitempty"`
 
-	// What becomes of keys that expire.
-	// Keep: at the same moment as they would have. Those whose time is over do not come back.
-	// Shift: they live on for as long as they had left then.
+	// How to restore keys that have a TTL.
+	// Keep: keys keep their original expiry time. Keys that have expired since are not restored.
+	// Shift: keys get the TTL that they had remaining at the restored point in time.
 	// +kubebuilder:default=Keep
 	// +kubebuilder:validation:Enum=Keep;Shift
 	// +optional
 	Expiry RestoreExpiry `json:"expiry,omitempty"`
 }
 
-// IfNoBackup says what a restore does if there is no backup.
+// IfNoBackup determines what a restore does if there is no backup.
 type IfNoBackup string
 
-// What a restore does if there is no backup.
+// The policies for a missing backup.
 const (
 	IfNoBackupWait       IfNoBackup = "Wait"
 	IfNoBackupStartEmpty IfNoBackup = "StartEmpty"
 )
 
-// RestoreExpiry says what becomes of keys that expire.
+// RestoreExpiry determines how a restore treats keys that have a TTL.
 type RestoreExpiry string
 
-// What becomes of keys that expire.
+// The expiry policies.
 const (
 	ExpiryKeep  RestoreExpiry = "Keep"
 	ExpiryShift RestoreExpiry = "Shift"
 )
 
-// BackupStatus tells of the backups in their place.
+// BackupStatus summarizes the cluster's backups.
 type BackupStatus struct {
-	// Moment that the newest whole backup is of.
+	// Snapshot time of the latest complete backup.
 	// +optional
 	Last *metav1.Time `json:"last,omitempty"`
 
-	// When the next one is made.
+	// Time of the next scheduled backup.
 	// +optional
 	Next *metav1.Time `json:"next,omitempty"`
 
-	// When a backup was last read back whole.
+	// Time when a backup was last verified.
 	// +optional
 	Verified *metav1.Time `json:"verified,omitempty"`
 
-	// Number of whole backups.
+	// Number of complete backups.
 	// +optional
 	Count int32 `json:"count"`
 
-	// Size of all backups in their place, in bytes.
+	// Storage used by all backups, in bytes.
 	// +optional
 	StoredBytes int64 `json:"storedBytes"`
 }
 
-// RestoreStatus tells what the cluster began with.
+// RestoreStatus reports the source and progress of a restore.
 type RestoreStatus struct {
-	// The backup, as CLUSTERID/NAME.
+	// Source backup, as CLUSTERID/NAME.
 	// +optional
 	Backup string `json:"backup,omitempty"`
 
-	// NAMESPACE/NAME of the KVCluster that made the backup, if the backup records it.
+	// NAMESPACE/NAME of the source KVCluster, if the backup records it.
 	// +optional
 	Cluster string `json:"cluster,omitempty"`
 
-	// Fields of the spec that differed from that KVCluster's when the restore began.
+	// Spec fields that differed from those of the source KVCluster when the restore started.
 	// +listType=atomic
 	// +optional
 	ChangedSettings []string `json:"changedSettings,omitempty"`
 
-	// Clusters that have backups in the location, the most recent first, while the restore waits
-	// because spec.restore selects none of them or several.
+	// Clusters that have backups in the location, most recent first. Set only while the restore is
+	// waiting because spec.restore does not select exactly one of them.
 	// +listType=atomic
 	// +optional
 	Candidates []BackupSource `json:"candidates,omitempty"`
 
-	// Moment that the data is of.
+	// Point in time that the data is restored to.
 	// +optional
 	Time *metav1.Time `json:"time,omitempty"`
 
-	// Percentage that the nodes have read. Clients are served when all of them have all of it.
+	// Percentage of the data that has been loaded. The cluster serves clients after every node has
+	// finished.
 	// +optional
 	Percent int32 `json:"percent"`
 
-	// When the nodes will have all of it if they continue at the present speed.
+	// Estimated completion time, based on the current rate.
 	// +optional
 	ETA *metav1.Time `json:"eta,omitempty"`
 }
 
 // BackupSource is a cluster that has backups in a location.
 type BackupSource struct {
-	// ID of the cluster, for spec.restore.cluster.
+	// Cluster ID, for use in spec.restore.cluster.
 	// +required
 	ClusterID string `json:"clusterID"`
 
-	// NAMESPACE/NAME of its KVCluster. Backups of earlier releases do not record it.
+	// NAMESPACE/NAME of the KVCluster. Backups from earlier releases do not record it.
 	// +optional
 	Name string `json:"name,omitempty"`
 
@@ -269,19 +274,19 @@ type BackupSource struct {
 	// +optional
 	Backups int32 `json:"backups"`
 
-	// Number of keys in the newest backup.
+	// Number of keys in the latest backup.
 	// +optional
 	Keys int64 `json:"keys"`
 
-	// Latest time that can be restored.
+	// Latest restorable time.
 	// +optional
 	RestorableUntil *metav1.Time `json:"restorableUntil,omitempty"`
 }
 
-// ConditionEarlierBackups is True if the cluster started empty although its backup location has backups
-// of a possible predecessor. Otherwise a KVCluster does not have it.
+// ConditionEarlierBackups is True if the cluster started empty although its backup location has
+// backups of a possible predecessor. Otherwise the condition is absent.
 const ConditionEarlierBackups = "EarlierBackups"
 
-// ConditionBackedUp is True while the cluster could be restored as spec.backup asks, by what is in
-// the place of the backups. A KVCluster without spec.backup does not have it.
+// ConditionBackedUp is True while the backups in the location satisfy spec.backup. The condition
+// is absent if spec.backup is unset.
 const ConditionBackedUp = "BackedUp"

@@ -1,10 +1,8 @@
-// Package v1alpha1 is the Kubernetes API of ringkv: the KVCluster, its KVUsers
-// and its KVBackups.
+// Package v1alpha1 is the Kubernetes API of ringkv: KVCluster, KVUser and KVBackup.
 //
-// The types say what a user may wish for and what the operator reports back;
-// what a schema can check is a marker here and ends up in the CRD, so that a
-// bad wish is refused by the API server without any webhook. The package
-// imports Kubernetes API types only.
+// Validation rules are kubebuilder markers that become part of the CRDs, so the API server rejects
+// an invalid spec without a webhook. Field comments become the text of `kubectl explain` and of
+// docs/operate/kvcluster.md. The package imports only Kubernetes API types.
 //
 // +kubebuilder:object:generate=true
 // +groupName=ringkv.dev

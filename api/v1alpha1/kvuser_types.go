@@ -4,28 +4,28 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// KVUser is a user of a KVCluster in the same namespace, such as an application. The name of
-// the KVUser is the user's name.
+// KVUser is an ACL user of a KVCluster in the same namespace, typically for one application. The
+// name of the KVUser is the username.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 // +kubebuilder:resource:path=kvusers,singular=kvuser,shortName=kvu,categories=ringkv
 // +kubebuilder:printcolumn:name="Cluster",type=string,JSONPath=`.spec.cluster`,description="Name of the KVCluster"
-// +kubebuilder:printcolumn:name="Ready",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`,description="True if the user can log in on all nodes"
-// +kubebuilder:printcolumn:name="Reason",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].reason`,description="What is wrong, if anything"
+// +kubebuilder:printcolumn:name="Ready",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`,description="True if the user can authenticate on all nodes"
+// +kubebuilder:printcolumn:name="Reason",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].reason`,description="Reason of the Ready condition"
 // +kubebuilder:printcolumn:name="Secret",type=string,priority=1,JSONPath=`.status.secretName`,description="Secret with the user's password"
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
-// +kubebuilder:validation:XValidation:rule="self.metadata.name.size() <= 128",message="the name of a user has at most 128 characters"
+// +kubebuilder:validation:XValidation:rule="self.metadata.name.size() <= 128",message="the name of a user must have at most 128 characters"
 type KVUser struct {
 	metav1.TypeMeta `json:",inline"`
 	// +optional
 	metav1.ObjectMeta `json:"metadata,omitzero"`
 
-	// What the user should be.
+	// Desired state of the user.
 	// +required
 	Spec KVUserSpec `json:"spec"`
 
-	// What the operator has last seen of the user.
+	// Most recently observed state of the user.
 	// +optional
 	Status KVUserStatus `json:"status,omitzero"`
 }
@@ -39,54 +39,54 @@ type KVUserList struct {
 	Items           []KVUser `json:"items"`
 }
 
-// KVUserSpec is what the user should be.
+// KVUserSpec is the desired state of a user.
 type KVUserSpec struct {
-	// Name of the KVCluster, in the namespace of the KVUser. Cannot be changed.
+	// Name of a KVCluster in the same namespace. Cannot be changed.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=52
-	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="the cluster of a user cannot be changed: make another KVUser"
+	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="cluster cannot be changed: create a new KVUser instead"
 	// +required
 	Cluster string `json:"cluster"`
 
-	// What the user may do, in the words of Redis's ACL rules, such as
-	// "~cart:* +@read +@write +@connection -@dangerous". Passwords and words such as on and nopass
-	// have no place here. If not set, the user may do nothing.
+	// Permissions of the user as Redis ACL rules, such as "~cart:* +@read +@write +@connection
+	// -@dangerous". Passwords and flags such as `on` and `nopass` are not allowed. If unset, the user
+	// has no permissions.
 	// +kubebuilder:validation:MaxLength=16384
 	// +optional
 	Rules string `json:"rules,omitempty"`
 
-	// Name of the Secret with the user's password, and previousPassword while it is being
-	// replaced. If not set, it is NAME-kv. If there is no such Secret, the operator makes it,
-	// with a random password and all that an application needs to connect: username,
-	// password, host, port, uri, and ca.crt if the cluster has spec.tls.
+	// Name of the Secret that holds the user's `password` and, during a rotation, `previousPassword`.
+	// Defaults to NAME-kv. If the Secret does not exist, the operator creates it with a random
+	// password and the connection details. Its keys are then username, password, host, port, uri and,
+	// if the cluster has spec.tls, ca.crt.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	SecretName string `json:"secretName,omitempty"`
 }
 
-// KVUserStatus is what the operator last saw.
+// KVUserStatus is the observed state of a user.
 type KVUserStatus struct {
-	// Generation of the spec that this status is about.
+	// Generation of the spec that this status reflects.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 
-	// The condition Ready is True if the user can log in on all nodes, with the rights of
+	// The Ready condition is True if the user can authenticate on all nodes and has the permissions in
 	// the spec.
 	// +listType=map
 	// +listMapKey=type
 	// +optional
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 
-	// Secret with the user's password.
+	// Name of the Secret that holds the user's password.
 	// +optional
 	SecretName string `json:"secretName,omitempty"`
 
-	// Version of the cluster's list of users with which the user came into force.
+	// Revision of the cluster's user list in which this user was applied.
 	// +optional
 	Revision int64 `json:"revision,omitempty"`
 }
 
-// ConditionReady is True while a KVUser can log in with the rights of its spec, and while a KVBackup
-// can be restored.
+// ConditionReady is True while a KVUser can authenticate with the permissions in its spec, and
+// while a KVBackup can be restored.
 const ConditionReady = "Ready"

@@ -4,18 +4,19 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 )
 
-// NetworkPolicySpec makes a NetworkPolicy for the pods. Kubernetes adds policies up: if another
-// one already keeps clients out, this one lets those in that it names.
+// NetworkPolicySpec configures a NetworkPolicy for the pods. Policies are additive, so this one
+// admits the listed clients even if another policy does not.
 type NetworkPolicySpec struct {
-	// Who reaches the ports for clients: pods or namespaces by their labels, or addresses, as
-	// in the field from of a NetworkPolicy.
+	// Pods, namespaces or IP blocks that may connect to the client ports, in the format of a
+	// NetworkPolicy's `from` field.
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=64
 	// +listType=atomic
 	// +required
 	Clients []networkingv1.NetworkPolicyPeer `json:"clients"`
 
-	// Who reads the metrics on port 9090. Nobody if not set. Kubernetes itself always reaches it.
+	// Pods, namespaces or IP blocks that may connect to the metrics port, 9090. If unset, none may.
+	// The kubelet's probes are always allowed.
 	// +kubebuilder:validation:MaxItems=64
 	// +listType=atomic
 	// +optional

@@ -5,203 +5,201 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-// KVClusterSpec is what you want the cluster to be.
+// KVClusterSpec is the desired state of a cluster.
 //
-// +kubebuilder:validation:XValidation:rule="!has(self.replicationFactor) || !has(self.nodes) || self.replicationFactor <= self.nodes",message="every replica of a key needs a node of its own: replicationFactor must not be larger than nodes (to use fewer nodes, lower replicationFactor first)"
-// +kubebuilder:validation:XValidation:rule="!has(self.access) || !has(self.peerTLS) || self.peerTLS.mode != 'Disabled'",message="access needs TLS between the nodes, or passwords could be read there: remove access before you set peerTLS.mode to Disabled"
+// +kubebuilder:validation:XValidation:rule="!has(self.replicationFactor) || !has(self.nodes) || self.replicationFactor <= self.nodes",message="each replica needs its own node: replicationFactor must not be larger than nodes (to use fewer nodes, lower replicationFactor first)"
+// +kubebuilder:validation:XValidation:rule="!has(self.access) || !has(self.peerTLS) || self.peerTLS.mode != 'Disabled'",message="access requires TLS between the nodes to protect passwords: remove access before you set peerTLS.mode to Disabled"
 type KVClusterSpec struct {
-	// Number of nodes; each is a pod with its own volume. `kubectl scale` sets
-	// this field. When it changes, data moves between the nodes while clients go
-	// on working. A node is removed only after all of its data is on other nodes.
+	// Number of nodes. Each node is a pod with its own volume. `kubectl scale` sets this field. When
+	// it changes, data is rebalanced online, and a node is removed only after all of its data is on
+	// other nodes. If the cluster spans zones, use a multiple of the number of zones: the zone with
+	// the fewest nodes limits the capacity.
 	// +kubebuilder:default=3
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=500
 	// +optional
 	Nodes int32 `json:"nodes,omitempty"`
 
-	// Set to true to stop all pods and keep the volumes with all data. Clients
-	// cannot connect until you set it back to false.
+	// If true, all pods are stopped, and the volumes and their data are kept. Clients cannot connect
+	// until you set it back to false.
 	// +optional
 	Stopped bool `json:"stopped,omitempty"`
 
-	// Number of nodes that keep a copy of each key, at most `nodes`. A write is
-	// acknowledged when a majority of them have it on stable storage. A change
-	// takes effect at once: copies are made or removed in the background.
+	// Number of replicas of each key. Must not exceed `nodes`. A write is acknowledged once a majority
+	// of replicas have it on disk. When this field changes, replicas are added or removed in the
+	// background.
 	// +kubebuilder:default=3
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=7
 	// +optional
 	ReplicationFactor int32 `json:"replicationFactor,omitempty"`
 
-	// Number of parts that the keys are divided into at least; a power of two. Without it a cluster
-	// has as many as its nodes need, and splits them by itself when it gets more nodes, data or load.
-	// Data moves between nodes one partition at a time. A lower number than there are changes nothing.
+	// Minimum number of partitions, a power of two. A partition is the unit of replication and
+	// rebalancing. If unset, the cluster starts with as many as its nodes need, and splits them
+	// automatically as nodes, data or load grow. Partitions are never merged, so a value below the
+	// current number has no effect.
 	// +kubebuilder:validation:Enum=1;2;4;8;16;32;64;128;256;512;1024
 	// +optional
 	Partitions int32 `json:"partitions,omitempty"`
 
-	// Where the keys of databases 0 to 15 lie. Cannot be changed later.
-	// Spread: those of database 0 are spread over all nodes. Each of the others is whole: it
-	// lies in one partition, and all that happens in it is atomic, as in one Redis.
-	// Whole: database 0 is whole, too. Applications that were made for one Redis then run with
-	// an address and nothing else changed, and their data has to fit into one node.
+	// How database 0 is stored. Cannot be changed after creation. Databases 1 to 15 are always stored
+	// in a single partition each, where all operations are atomic, as on a standalone Redis server.
+	// Spread: database 0 is sharded across all nodes.
+	// Whole: database 0 is also stored in a single partition. Applications written for standalone
+	// Redis then need only a new address, but their data must fit on one node.
 	// +kubebuilder:default=Spread
 	// +optional
 	Databases DatabaseLayout `json:"databases,omitempty"`
 
-	// Number of points that each node has on the hash ring. More points spread the
-	// partitions more evenly. A change takes effect at once and moves data.
+	// Number of points per node on the hash ring. More points distribute the partitions more evenly.
+	// Changing it starts a rebalance immediately.
 	// +kubebuilder:default=128
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=1024
 	// +optional
 	VirtualNodes int32 `json:"virtualNodes,omitempty"`
 
-	// Which replica may answer a read. A change takes effect at once.
-	// Lease: the leader, from memory, as long as a majority has confirmed it
-	// recently. Reads are linearizable.
-	// ReadIndex: the leader, after it has asked a majority. Reads are linearizable
-	// even if the clocks of the machines cannot be trusted, and take longer.
-	// Any: any replica. Reads may return old values.
+	// How reads are served. Changes take effect immediately.
+	// Lease: the leader serves reads locally while a majority has recently confirmed its leadership.
+	// Reads are linearizable.
+	// ReadIndex: the leader checks with a majority before it replies. Reads are slower, but
+	// linearizable even if the clocks are unreliable.
+	// Any: any replica serves reads, which may return stale values.
 	// +kubebuilder:default=Lease
 	// +optional
 	Reads ReadMode `json:"reads,omitempty"`
 
-	// When a write is flushed to disk. A change takes effect at once.
-	// Always: before it is acknowledged.
-	// Interval: within a second after it is acknowledged. If a machine loses power,
-	// it loses up to the last second of writes. They are lost for good if the other
-	// copies are lost in the same second.
+	// When writes are flushed to disk. Changes take effect immediately.
+	// Always: before the write is acknowledged.
+	// Interval: within a second after the write is acknowledged. A node that loses power loses up to
+	// one second of writes. These writes are lost permanently if the other replicas fail within the
+	// same second.
 	// +kubebuilder:default=Always
 	// +optional
 	Sync SyncMode `json:"sync,omitempty"`
 
-	// How long the log of a partition may get before a snapshot replaces it. The log of a partition with
-	// more than 16 MiB of data may always have half of what is beyond that.
+	// Thresholds at which a partition's log is replaced by a snapshot. To limit snapshot writes, a
+	// partition with more than 16 MiB of data also waits until its log is half the size of the data
+	// above 16 MiB.
 	// +kubebuilder:default={}
 	// +optional
 	Compaction CompactionSpec `json:"compaction,omitzero"`
 
-	// The volume of each node.
+	// Persistent volume of each node.
 	// +kubebuilder:default={}
 	// +optional
 	Storage StorageSpec `json:"storage,omitzero"`
 
-	// What to do when a partition has lost a majority of its copies.
+	// Behavior when a partition loses its quorum.
 	// +kubebuilder:default={}
 	// +optional
 	Failover FailoverSpec `json:"failover,omitzero"`
 
-	// Limits for moving data between nodes.
+	// Limits on moving data between nodes.
 	// +kubebuilder:default={}
 	// +optional
 	Rebalance RebalanceSpec `json:"rebalance,omitzero"`
 
-	// Container image of the nodes. A change replaces the pods one at a time.
-	// If you leave it empty, a new cluster gets the operator's default image, and
-	// keeps it when the operator is upgraded. If you remove this field later, the
-	// nodes run the image in `status.fallbackImage`: the last one that worked on
-	// all of them. Removing the field therefore takes back an upgrade that failed.
-	// To take back one that succeeded, name the old image.
+	// Container image of the nodes. Changing it triggers a rolling upgrade. If unset, a new cluster
+	// uses the operator's default image, and keeps that image when the operator is upgraded. If you
+	// remove this field later, the nodes run `status.fallbackImage`, the last image that worked on all
+	// of them. Removing the field therefore rolls back a failed upgrade. To roll back a completed
+	// upgrade, set the previous image. That works only if the upgrade did not raise the log format
+	// (event FormatRaised).
 	// +kubebuilder:validation:MaxLength=512
 	// +optional
 	Image string `json:"image,omitempty"`
 
-	// Secrets with the credentials for pulling the image. A change replaces the
-	// pods one at a time.
+	// Secrets with credentials for pulling the image. Changing them triggers a rolling restart.
 	// +kubebuilder:validation:MaxItems=16
 	// +listType=map
 	// +listMapKey=name
 	// +optional
 	ImagePullSecrets []corev1.LocalObjectReference `json:"imagePullSecrets,omitempty"`
 
-	// CPU and memory of each node, as for any container. There is no default: set
-	// at least the requests in production. Pods without requests are evicted first,
-	// and a namespace with a quota refuses them.
-	// Data may use three quarters of the memory limit. Further writes are refused
-	// with an OOM error; reads and deletes continue. Without a limit, data can use
-	// all memory of the machine.
-	// A change replaces the pods one at a time.
+	// CPU and memory of each node. There is no default. In production, set at least the requests: pods
+	// without requests are evicted first, and are rejected in namespaces with a quota. Data can use
+	// three quarters of the memory limit. Beyond that, writes fail with an OOM error, while reads and
+	// deletes still work. Without a limit, data can use all the memory of the Kubernetes node.
+	// Changing this field triggers a rolling restart.
 	// +kubebuilder:validation:XValidation:rule="!has(self.limits) || !('memory' in self.limits) || quantity(string(self.limits['memory'])).compareTo(quantity('16Mi')) >= 0",message="resources.limits.memory must be at least 16Mi: a number without a unit means bytes, and m means thousandths (write 512Mi, not 512 or 512m)"
 	// +kubebuilder:validation:XValidation:rule="!has(self.requests) || !('memory' in self.requests) || quantity(string(self.requests['memory'])).compareTo(quantity('1Mi')) >= 0 || quantity(string(self.requests['memory'])).compareTo(quantity('0')) == 0",message="resources.requests.memory must be at least 1Mi: a number without a unit means bytes, and m means thousandths (write 512Mi, not 512 or 512m)"
 	// +optional
 	Resources corev1.ResourceRequirements `json:"resources,omitzero"`
 
-	// Which machines the pods may run on. A change replaces the pods one at a time.
+	// Scheduling constraints for the pods. Changing them triggers a rolling restart.
 	// +optional
 	Placement PlacementSpec `json:"placement,omitzero"`
 
-	// The Service that clients connect to. It has the name of the KVCluster.
+	// The Service that clients connect to. It has the same name as the KVCluster.
 	// +kubebuilder:default={}
 	// +optional
 	Service ServiceSpec `json:"service,omitzero"`
 
-	// Opens extra ports for clients that connect with TLS: 6389 for Redis clients, 6390 for
-	// clients of Redis Cluster, and 8443 for HTTP and gRPC. The ports without TLS stay
-	// open. Adding, changing or removing this field replaces the pods one at a time. A
-	// renewed certificate in the same Secret is used without a restart.
+	// Enables TLS for clients on additional ports: 6389 for Redis clients, 6390 for Redis Cluster
+	// clients, and 8443 for HTTP and gRPC. The plaintext ports stay open unless `plain` is Refused.
+	// Adding, changing or removing this field triggers a rolling restart. A renewed certificate in the
+	// same Secret is reloaded without a restart.
 	// +optional
 	TLS *TLSSpec `json:"tls,omitempty"`
 
-	// Who may use the cluster. An empty field (access: {}) means that clients must log in
-	// with the password in the Secret NAME-access, which the operator makes. Without this
-	// field everybody may do everything. It switches peerTLS on, since passwords must not
-	// be readable between the nodes.
+	// Client authentication. With `access: {}`, clients must authenticate with the password in the
+	// Secret NAME-access, which the operator creates. If unset, every client has full access. Setting
+	// this field also enables peer TLS, to protect passwords in transit between nodes.
 	// +optional
 	Access *AccessSpec `json:"access,omitempty"`
 
-	// TLS between the nodes, and between them and the operator. New clusters have it anyway.
-	// An older one gets it with an empty field (peerTLS: {}): its pods are replaced one at a
-	// time, and clients notice nothing. If you remove the field, it goes back.
+	// Mutual TLS between the nodes, and between the nodes and the operator. New clusters have it by
+	// default. To enable it on an older cluster, set `peerTLS: {}`, which triggers a rolling restart
+	// without downtime. If you remove the field, the cluster reverts to `status.peerTLS.default`.
 	// +optional
 	PeerTLS *PeerTLSSpec `json:"peerTLS,omitempty"`
 
-	// Makes a NetworkPolicy for the pods. Without this field there is none. Some networks of
-	// Kubernetes ignore policies: spec.access and spec.peerTLS guard the cluster anyway.
+	// If set, the operator creates a NetworkPolicy for the pods. Some network plugins do not enforce
+	// policies; spec.access and spec.peerTLS protect the cluster regardless.
 	// +optional
 	NetworkPolicy *NetworkPolicySpec `json:"networkPolicy,omitempty"`
 
-	// Where backups of the cluster go, and when they are made. Without this field there are none.
-	// The nodes make them while clients go on working. If the place cannot be reached, the
-	// condition BackedUp says so, and the cluster serves on.
+	// Location, schedule and retention of backups. If unset, no backups are taken. The nodes take
+	// backups online. If the location is unreachable, the cluster keeps serving and the BackedUp
+	// condition reports the problem.
 	// +optional
 	Backup *BackupSpec `json:"backup,omitempty"`
 
-	// What a new cluster begins with: a backup of another one, which may have had another number
-	// of nodes, copies and partitions. Clients are served when all of it is there. After that
-	// this field is ignored, and can be removed.
+	// Backup to restore when the cluster is created. The source cluster can have a different number of
+	// nodes, replicas and partitions. The cluster serves clients after all data is loaded. From then
+	// on, this field is ignored and can be removed.
 	// +optional
 	Restore *RestoreSpec `json:"restore,omitempty"`
 
-	// Where the nodes send traces of HTTP and gRPC calls: the address of a collector
-	// that takes OTLP over HTTP, such as http://collector.monitoring:4318. A change
-	// replaces the pods one at a time.
+	// URL of an OTLP/HTTP collector for traces of HTTP and gRPC calls, such as
+	// http://collector.monitoring:4318. Changing it triggers a rolling restart.
 	// +kubebuilder:validation:MaxLength=1024
 	// +kubebuilder:validation:Pattern=`^https?://[^/]+`
 	// +optional
 	OTLPEndpoint string `json:"otlpEndpoint,omitempty"`
 
-	// Extra labels for the pods. A change replaces the pods one at a time.
+	// Additional labels for the pods. Changing them triggers a rolling restart.
 	// +kubebuilder:validation:MaxProperties=64
-	// +kubebuilder:validation:XValidation:rule="self.all(k, !k.startsWith('ringkv.dev/') && !(k in ['app.kubernetes.io/name', 'app.kubernetes.io/instance', 'app.kubernetes.io/component', 'app.kubernetes.io/managed-by']))",message="podLabels must not contain ringkv.dev/* or the app.kubernetes.io labels name, instance, component and managed-by: the operator finds its pods by them"
+	// +kubebuilder:validation:XValidation:rule="self.all(k, !k.startsWith('ringkv.dev/') && !(k in ['app.kubernetes.io/name', 'app.kubernetes.io/instance', 'app.kubernetes.io/component', 'app.kubernetes.io/managed-by']))",message="podLabels must not contain ringkv.dev/* or the app.kubernetes.io labels name, instance, component and managed-by: the operator uses them to select its pods"
 	// +optional
 	PodLabels map[string]string `json:"podLabels,omitempty"`
 
-	// Extra annotations for the pods. A change replaces the pods one at a time.
+	// Additional annotations for the pods. Changing them triggers a rolling restart.
 	// +kubebuilder:validation:MaxProperties=64
 	// +kubebuilder:validation:XValidation:rule="self.all(k, !k.startsWith('ringkv.dev/'))",message="podAnnotations must not contain ringkv.dev/*: the operator uses these annotations"
 	// +optional
 	PodAnnotations map[string]string `json:"podAnnotations,omitempty"`
 
-	// Annotations for the ServiceAccount of the pods. They give the pods an identity for the bucket
-	// of their backups, such as eks.amazonaws.com/role-arn. Pods that run take it up when they are
-	// restarted.
+	// Annotations for the pods' ServiceAccount, such as eks.amazonaws.com/role-arn. Use them to give
+	// the pods a workload identity for the backup bucket. Running pods pick up a change at their next
+	// restart.
 	// +kubebuilder:validation:MaxProperties=64
 	// +optional
 	ServiceAccountAnnotations map[string]string `json:"serviceAccountAnnotations,omitempty"`
 }
 
-// ReadMode says who may answer a read.
+// ReadMode determines how reads are served.
 //
 // +kubebuilder:validation:Enum=Lease;ReadIndex;Any
 type ReadMode string
@@ -213,7 +211,7 @@ const (
 	ReadAny   ReadMode = "Any"
 )
 
-// SyncMode says when a write is on stable storage.
+// SyncMode determines when writes are flushed to disk.
 //
 // +kubebuilder:validation:Enum=Always;Interval
 type SyncMode string
@@ -224,28 +222,28 @@ const (
 	SyncInterval SyncMode = "Interval"
 )
 
-// CompactionSpec limits the log of a partition. A snapshot replaces the log when
-// either limit is reached. Changes take effect at once.
+// CompactionSpec limits the log of a partition. A snapshot replaces the log when either threshold
+// is reached. Changes take effect immediately.
 type CompactionSpec struct {
-	// Number of writes in the log.
+	// Number of writes in the log that triggers a snapshot.
 	// +kubebuilder:default=100000
 	// +kubebuilder:validation:Minimum=100
 	// +optional
 	Operations int64 `json:"operations,omitempty"`
 
-	// Size of the log.
+	// Size of the log that triggers a snapshot.
 	// +kubebuilder:default="16Mi"
 	// +kubebuilder:validation:XValidation:rule="quantity(string(self)).compareTo(quantity('64Ki')) >= 0",message="compaction.bytes must be at least 64Ki: a number without a unit means bytes (write 16Mi, not 16)"
 	// +optional
 	Bytes resource.Quantity `json:"bytes,omitzero"`
 }
 
-// DatabaseLayout says which databases lie in one partition each.
+// DatabaseLayout determines whether database 0 is sharded or stored in a single partition.
 //
 // +kubebuilder:validation:Enum=Spread;Whole
 type DatabaseLayout string
 
-// The layouts of databases.
+// The database layouts.
 const (
 	DatabasesSpread DatabaseLayout = "Spread"
 	DatabasesWhole  DatabaseLayout = "Whole"
@@ -253,38 +251,36 @@ const (
 
 // StorageSpec describes the volume of a node.
 type StorageSpec struct {
-	// Size of each volume. To enlarge the volumes, raise it: they grow in place and
-	// without a restart if their storage class allows volume expansion. If they
-	// cannot grow, set it back. Volumes never shrink: one that is larger than this
-	// stays as it is.
+	// Size of each volume. If the StorageClass allows volume expansion, raising it expands the volumes
+	// in place, without a restart. If expansion fails, set the previous size again. Volumes never
+	// shrink, so one that is already larger keeps its size.
 	// +kubebuilder:default="1Gi"
 	// +kubebuilder:validation:XValidation:rule="quantity(string(self)).compareTo(quantity('64Mi')) >= 0",message="storage.size must be at least 64Mi: a number without a unit means bytes (write 10Gi, not 10)"
 	// +optional
 	Size resource.Quantity `json:"size,omitzero"`
 
-	// StorageClass of the volumes. If you leave it empty, they get the default class
-	// of the Kubernetes cluster. It can be changed until the cluster has started.
-	// Volumes that exist by then keep their class.
+	// StorageClass of the volumes. If unset, the default StorageClass is used. It can be changed only
+	// until the cluster has started, and volumes that already exist keep their class.
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	StorageClassName *string `json:"storageClassName,omitempty"`
 
-	// What happens to the volume of a node that is removed because you lowered
-	// `nodes`. Delete: it is deleted. Retain: it stays. In either case all of its
-	// data is on other nodes before the node is removed.
+	// Whether to delete or retain the volume of a node that is removed by lowering `nodes`. In both
+	// cases, all of the node's data is moved to other nodes first.
 	// +kubebuilder:default=Delete
 	// +optional
 	WhenScaled RetentionPolicy `json:"whenScaled,omitempty"`
 
-	// What happens to the data when you delete the KVCluster. Retain: the volumes
-	// stay, and a new KVCluster with the same name in the same namespace starts with
-	// all data. Delete: the volumes are deleted with all data.
+	// What happens to the volumes when the KVCluster is deleted.
+	// Retain: the volumes are kept. A new KVCluster with the same namespace and name adopts them with
+	// all their data.
+	// Delete: the volumes and their data are deleted.
 	// +kubebuilder:default=Retain
 	// +optional
 	WhenDeleted RetentionPolicy `json:"whenDeleted,omitempty"`
 }
 
-// RetentionPolicy says what becomes of a volume that is no longer used.
+// RetentionPolicy determines what happens to a volume that is no longer used.
 //
 // +kubebuilder:validation:Enum=Retain;Delete
 type RetentionPolicy string
@@ -295,20 +291,20 @@ const (
 	Delete RetentionPolicy = "Delete"
 )
 
-// FailoverSpec says what to do when a partition has lost a majority of its copies.
+// FailoverSpec configures the behavior when a partition loses its quorum.
 type FailoverSpec struct {
-	// What to do when a partition has lost a majority of its copies and they do not
-	// come back. A change takes effect at once.
-	// Wait: its keys cannot be read or written until enough copies are back.
-	// PromoteSurvivor: after two minutes, a remaining copy continues alone if it
-	// certainly has every acknowledged write. With replicationFactor 2, either copy
-	// does. Until the other copy is back or replaced, this is the only one.
+	// What to do when a majority of a partition's replicas are down and do not return. Changes take
+	// effect immediately.
+	// Wait: the partition is unavailable for reads and writes until a majority is back.
+	// PromoteSurvivor: after two minutes, a surviving replica continues alone if it is certain to have
+	// every acknowledged write. With replicationFactor 2, both replicas qualify. The partition has no
+	// redundancy until the other replica returns or is replaced.
 	// +kubebuilder:default=Wait
 	// +optional
 	OnQuorumLoss QuorumLossPolicy `json:"onQuorumLoss,omitempty"`
 }
 
-// QuorumLossPolicy says what to do when a partition has lost its quorum.
+// QuorumLossPolicy determines what happens when a partition loses its quorum.
 //
 // +kubebuilder:validation:Enum=Wait;PromoteSurvivor
 type QuorumLossPolicy string
@@ -319,62 +315,61 @@ const (
 	QuorumLossPromoteSurvivor QuorumLossPolicy = "PromoteSurvivor"
 )
 
-// RebalanceSpec limits how data moves between nodes. Changes take effect at once.
+// RebalanceSpec limits data movement between nodes. Changes take effect immediately.
 type RebalanceSpec struct {
-	// Number of partitions that may move at the same time.
+	// Maximum number of partitions that move at the same time.
 	// +kubebuilder:default=4
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=256
 	// +optional
 	MaxConcurrentMoves int32 `json:"maxConcurrentMoves,omitempty"`
 
-	// Bytes per second that each node may send to move data, such as 50Mi. There is
-	// no limit if it is 0 or not set.
+	// Maximum rate at which each node sends data to move partitions, such as 50Mi. Unlimited if 0 or
+	// unset.
 	// +kubebuilder:validation:XValidation:rule="quantity(string(self)).compareTo(quantity('1Ki')) >= 0 || quantity(string(self)).compareTo(quantity('0')) == 0",message="rebalance.bytesPerSecond must be 0 (no limit) or at least 1Ki: a number without a unit means bytes (write 50Mi, not 50)"
 	// +optional
 	BytesPerSecond *resource.Quantity `json:"bytesPerSecond,omitempty"`
 
-	// Set to true to stop moving data for balance or for removing nodes. Moves that
-	// have begun are finished, and lost copies are still replaced.
+	// If true, no new moves start for rebalancing or for removing nodes. Moves in progress finish, and
+	// lost replicas are still replaced.
 	// +optional
 	Paused bool `json:"paused,omitempty"`
 }
 
-// PlacementSpec says which machines the pods may run on. Its fields are those of a
-// pod. Changes replace the pods one at a time.
+// PlacementSpec holds the scheduling constraints for the pods. Its fields match those of a pod
+// spec. Changes trigger a rolling restart.
 type PlacementSpec struct {
-	// Labels that a machine must have.
+	// Labels that a Kubernetes node must have to run the pods.
 	// +optional
 	NodeSelector map[string]string `json:"nodeSelector,omitempty"`
 
-	// Taints of machines that the pods tolerate.
+	// Tolerations of the pods.
 	// +listType=atomic
 	// +optional
 	Tolerations []corev1.Toleration `json:"tolerations,omitempty"`
 
-	// Affinity of the pods. If you leave it empty, Kubernetes places the pods of the
-	// cluster on different machines where it can.
+	// Affinity rules for the pods. If unset, the pods of a cluster prefer different Kubernetes nodes.
 	// +optional
 	Affinity *corev1.Affinity `json:"affinity,omitempty"`
 
-	// Topology spread constraints of the pods. If you leave it empty, Kubernetes
-	// spreads the pods over zones and machines where it can.
+	// Topology spread constraints for the pods. If unset, the pods are spread across zones and
+	// Kubernetes nodes where possible.
 	// +listType=atomic
 	// +optional
 	TopologySpreadConstraints []corev1.TopologySpreadConstraint `json:"topologySpreadConstraints,omitempty"`
 
-	// PriorityClass of the pods. It must exist.
+	// Name of an existing PriorityClass for the pods.
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	PriorityClassName string `json:"priorityClassName,omitempty"`
 }
 
-// ServiceSpec describes the Service that clients connect to. Changes take effect at
-// once, except those of clusterAddress and outsideAddress.
+// ServiceSpec describes the Service that clients connect to. Changes take effect immediately,
+// except for clusterAddress and outsideAddress.
 //
-// +kubebuilder:validation:XValidation:rule="!has(self.loadBalancerClass) || self.type == 'LoadBalancer'",message="service.loadBalancerClass needs service.type LoadBalancer"
-// +kubebuilder:validation:XValidation:rule="!has(self.loadBalancerSourceRanges) || self.type == 'LoadBalancer'",message="service.loadBalancerSourceRanges needs service.type LoadBalancer"
-// +kubebuilder:validation:XValidation:rule="self.type != 'LoadBalancer' || oldSelf.type != 'LoadBalancer' || (has(self.loadBalancerClass) == has(oldSelf.loadBalancerClass) && (!has(self.loadBalancerClass) || self.loadBalancerClass == oldSelf.loadBalancerClass))",message="service.loadBalancerClass cannot be changed while service.type is LoadBalancer: set type to ClusterIP and remove loadBalancerClass, then set both to what you want (the load balancer is replaced and may get another address)"
+// +kubebuilder:validation:XValidation:rule="!has(self.loadBalancerClass) || self.type == 'LoadBalancer'",message="service.loadBalancerClass requires service.type LoadBalancer"
+// +kubebuilder:validation:XValidation:rule="!has(self.loadBalancerSourceRanges) || self.type == 'LoadBalancer'",message="service.loadBalancerSourceRanges requires service.type LoadBalancer"
+// +kubebuilder:validation:XValidation:rule="self.type != 'LoadBalancer' || oldSelf.type != 'LoadBalancer' || (has(self.loadBalancerClass) == has(oldSelf.loadBalancerClass) && (!has(self.loadBalancerClass) || self.loadBalancerClass == oldSelf.loadBalancerClass))",message="service.loadBalancerClass cannot be changed while service.type is LoadBalancer: set type to ClusterIP and remove loadBalancerClass, then set both to the new values (this replaces the load balancer, so its address may change)"
 type ServiceSpec struct {
 	// Type of the Service.
 	// +kubebuilder:default=ClusterIP
@@ -382,95 +377,94 @@ type ServiceSpec struct {
 	// +optional
 	Type corev1.ServiceType `json:"type,omitempty"`
 
-	// Annotations of the Service.
+	// Annotations for the Service.
 	// +kubebuilder:validation:MaxProperties=64
 	// +optional
 	Annotations map[string]string `json:"annotations,omitempty"`
 
-	// Extra labels of the Service.
+	// Additional labels for the Service.
 	// +kubebuilder:validation:MaxProperties=64
 	// +kubebuilder:validation:XValidation:rule="self.all(k, !k.startsWith('ringkv.dev/') && !(k in ['app.kubernetes.io/name', 'app.kubernetes.io/instance', 'app.kubernetes.io/component', 'app.kubernetes.io/managed-by']))",message="service.labels must not contain ringkv.dev/* or the app.kubernetes.io labels name, instance, component and managed-by: the operator sets them"
 	// +optional
 	Labels map[string]string `json:"labels,omitempty"`
 
-	// Which implementation of load balancers to use, as in the Service's field of
-	// this name. Only with type LoadBalancer. To change it, first set type to
-	// ClusterIP.
+	// Load balancer implementation, as in the Service field of the same name. Requires type
+	// LoadBalancer. To change it, first set type to ClusterIP.
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	LoadBalancerClass *string `json:"loadBalancerClass,omitempty"`
 
-	// Client addresses that the load balancer lets in, such as 10.0.0.0/8; all if
-	// not set. Only with type LoadBalancer.
+	// Client IP ranges that the load balancer accepts, such as 10.0.0.0/8. If unset, it accepts all.
+	// Requires type LoadBalancer.
 	// +kubebuilder:validation:MaxItems=64
 	// +listType=atomic
 	// +optional
 	LoadBalancerSourceRanges []string `json:"loadBalancerSourceRanges,omitempty"`
 
-	// Address (host:port) that the nodes announce to clients of Redis Cluster, such
-	// as $(POD_NAME).kv.example.com:6380. $(POD_NAME) stands for the name of the pod.
-	// If not set, it is the DNS name of the pod inside Kubernetes with port 6380.
-	// A change replaces the pods one at a time.
+	// Address (host:port) that the nodes announce to Redis Cluster clients, such as
+	// $(POD_NAME).kv.example.com:6380. $(POD_NAME) is replaced with the name of the pod. Defaults to
+	// the pod's DNS name inside Kubernetes and port 6380. Changing it triggers a rolling restart.
 	// +kubebuilder:validation:MaxLength=253
 	// +kubebuilder:validation:Pattern=`^[A-Za-z0-9.-]*\$\(POD_NAME\)[A-Za-z0-9.-]*:[1-9][0-9]{0,4}$`
 	// +optional
 	ClusterAddress string `json:"clusterAddress,omitempty"`
 
-	// Second address for clients of Redis Cluster that cannot reach the pods
-	// directly, such as $(POD_NAME).kv.example.com:443. $(POD_NAME) stands for the
-	// name of the pod; without a port it is 6381. If set, the pods also listen on
-	// port 6381 and announce this address to clients that connect there. Clients on
-	// other ports are not affected. With spec.tls, port 6381 uses TLS.
-	// A change replaces the pods one at a time.
+	// Additional address for Redis Cluster clients that cannot reach the pods directly, such as
+	// $(POD_NAME).kv.example.com:443. $(POD_NAME) is replaced with the name of the pod, and the port
+	// defaults to 6381. If set, the pods also listen on port 6381 and announce this address to clients
+	// that connect there. Clients on other ports are not affected. If spec.tls is set, port 6381 uses
+	// TLS. Changing this field triggers a rolling restart.
 	// +kubebuilder:validation:MaxLength=253
 	// +kubebuilder:validation:Pattern=`^[A-Za-z0-9.-]*\$\(POD_NAME\)[A-Za-z0-9.-]*(:[1-9][0-9]{0,4})?$`
 	// +optional
 	OutsideAddress string `json:"outsideAddress,omitempty"`
 }
 
-// TLSSpec opens extra ports for Redis clients that connect with TLS.
+// TLSSpec enables TLS for clients, on additional ports.
 type TLSSpec struct {
-	// Name of the Secret with the certificate (tls.crt) and its private key
-	// (tls.key), in the namespace of the KVCluster. It usually has the type
-	// kubernetes.io/tls. As long as it is missing or cannot be used, running pods
-	// keep their present TLS settings.
+	// Name of a Secret in the KVCluster's namespace with the certificate (tls.crt) and its private key
+	// (tls.key), usually of type kubernetes.io/tls. While the Secret is missing or invalid, running
+	// pods keep their current TLS settings.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$`
 	// +required
 	SecretName string `json:"secretName"`
 
-	// Whether clients must present a certificate. None: they need not. Require: they
-	// must present one that is signed by an authority in ca.crt of the Secret.
+	// Whether clients must present a certificate (mutual TLS).
+	// None: no client certificate is needed.
+	// Require: clients must present a certificate signed by a CA in the Secret's ca.crt.
 	// +kubebuilder:default=None
 	// +optional
 	ClientAuth ClientAuth `json:"clientAuth,omitempty"`
 
-	// What becomes of the client ports without TLS. Allowed: they stay open. Refused:
-	// only `kubectl port-forward`, and so `kubectl kv`, reaches them. Ports 6379, 6380
-	// and 8080 are closed to everybody else. A change replaces the pods one at a time.
+	// Whether the plaintext client ports (6379, 6380 and 8080) accept connections. Changing it
+	// triggers a rolling restart.
+	// Allowed: the ports stay open.
+	// Refused: the ports are reachable only through `kubectl port-forward`, and therefore by `kubectl
+	// kv`.
 	// +kubebuilder:default=Allowed
 	// +optional
 	Plain PlainPorts `json:"plain,omitempty"`
 }
 
-// PlainPorts says who reaches the client ports without TLS.
+// PlainPorts determines whether the plaintext client ports accept connections.
 //
 // +kubebuilder:validation:Enum=Allowed;Refused
 type PlainPorts string
 
-// Who reaches the client ports without TLS.
+// The policies for plaintext ports.
 const (
 	PlainAllowed PlainPorts = "Allowed"
 	PlainRefused PlainPorts = "Refused"
 )
 
-// ClientAuth says whether clients must show a certificate.
+// ClientAuth determines whether clients must present a certificate.
 //
 // +kubebuilder:validation:Enum=None;Require
 type ClientAuth string
 
-// What clients must show.
+// The client certificate policies.
 const (
 	ClientAuthNone    ClientAuth = "None"
 	ClientAuthRequire ClientAuth = "Require"

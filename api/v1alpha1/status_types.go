@@ -5,19 +5,18 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// KVClusterStatus is what the operator last saw.
+// KVClusterStatus is the observed state of a cluster.
 //
-// Nothing in it changes by the passing of time alone, so that a cluster at rest
-// causes no writes: see MemberStatus for the figures.
+// No field changes merely because time passes, so an idle cluster causes no API writes. See
+// MemberStatus for how this affects key and byte counts.
 type KVClusterStatus struct {
-	// Generation of the spec that this status is about. If it is lower than
-	// metadata.generation, the operator has not seen the latest change yet.
+	// Generation of the spec that this status reflects. If it is lower than metadata.generation, the
+	// operator has not processed the latest change yet.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 
-	// The conditions Available, Progressing, Rebalanced and Degraded are always
-	// present, and BackedUp is if spec.backup is set. They are Unknown if the operator
-	// cannot tell.
+	// Available, Progressing, Rebalanced and Degraded are always present. BackedUp is present if
+	// spec.backup is set. A condition is Unknown if the operator cannot determine it.
 	// +listType=map
 	// +listMapKey=type
 	// +optional
@@ -31,87 +30,85 @@ type KVClusterStatus struct {
 	// +optional
 	ReadyNodes int32 `json:"readyNodes"`
 
-	// Label selector of the pods. Autoscalers use it.
+	// Label selector for the pods, used by autoscalers.
 	// +optional
 	Selector string `json:"selector,omitempty"`
 
-	// Random ID of the cluster, set when it starts for the first time. From then on
-	// it never starts again with empty volumes.
+	// Random ID, assigned when the cluster first starts. Once it is set, the cluster never
+	// reinitializes itself on empty volumes.
 	// +optional
 	ClusterID string `json:"clusterID,omitempty"`
 
-	// Version of the membership: it rises when nodes join or leave.
+	// Version of the cluster's membership. It increases when nodes join or leave.
 	// +optional
 	Epoch int64 `json:"epoch,omitempty"`
 
-	// Number of copies that each key should have now. It follows
-	// spec.replicationFactor.
+	// Current target number of replicas of each key. It follows spec.replicationFactor.
 	// +optional
 	ReplicationFactor int32 `json:"replicationFactor,omitempty"`
 
-	// Container image that the nodes should run now. During an upgrade some pods
-	// still run the previous one.
+	// Current target image of the nodes. During an upgrade, some pods still run the previous image.
 	// +optional
 	Image string `json:"image,omitempty"`
 
-	// Container image that the nodes run if spec.image is empty: the last one with
-	// which all nodes were ready and had all of their data. For a cluster that has
-	// never been ready, it is the operator's default when the cluster was created.
+	// Image that the nodes run if spec.image is unset: the last image with which all nodes were ready
+	// and had all their data. If the cluster has never been ready, it is the operator's default image
+	// at the time of creation.
 	// +optional
 	FallbackImage string `json:"fallbackImage,omitempty"`
 
-	// Size that all volumes have reached. spec.storage.size cannot be set to less.
+	// Size that all volumes have reached. spec.storage.size cannot be set lower.
 	// +optional
 	StorageSize resource.Quantity `json:"storageSize,omitzero"`
 
-	// Who may use the cluster.
+	// Authentication settings that the nodes have applied.
 	// +optional
 	Access AccessStatus `json:"access,omitzero"`
 
-	// How the port between the nodes is guarded.
+	// State of TLS on the peer port.
 	// +optional
 	PeerTLS PeerTLSStatus `json:"peerTLS,omitzero"`
 
-	// Progress of moving data to where it should be.
+	// Progress of the current rebalance.
 	// +optional
 	Rebalance RebalanceStatus `json:"rebalance,omitzero"`
 
-	// The backups that are in their place. `kubectl get kvbackups` lists them.
+	// Summary of the cluster's backups. `kubectl get kvbackups` lists them.
 	// +optional
 	Backup *BackupStatus `json:"backup,omitempty"`
 
-	// The backup that the cluster began with.
+	// Source and progress of the restore that initialized the cluster.
 	// +optional
 	Restore *RestoreStatus `json:"restore,omitempty"`
 
-	// All nodes, sorted by name. A pod that lost its volume is listed twice until its
-	// data has been copied again: once as Lost and once as the new node.
+	// All nodes, sorted by name. A pod that lost its volume is listed twice until its replicas are
+	// rebuilt: once as Lost, and once as the new node.
 	// +listType=atomic
 	// +optional
 	Members []MemberStatus `json:"members,omitempty"`
 }
 
-// RebalanceStatus is the progress of moving data to where it should be.
+// RebalanceStatus is the progress of a rebalance.
 type RebalanceStatus struct {
-	// Why data moves. Empty if it does not.
+	// Cause of the rebalance. Empty if none is in progress.
 	// +optional
 	Reason string `json:"reason,omitempty"`
 
-	// Summary for people: "100%" when all data is where it should be, "40%" on the
-	// way, "Pending" before moves can begin, "CopiesMissing" or "Stopped", and "Unknown"
-	// if the operator cannot tell.
+	// Human-readable progress: "100%" when the cluster is balanced, a lower percentage during a
+	// rebalance, "Pending" before moves can start, "CopiesMissing" while replicas are missing,
+	// "Stopped", or "Unknown" if the operator cannot determine it.
 	// +optional
 	Progress string `json:"progress,omitempty"`
 
-	// Percentage of the moves that are done; 100 if there are none.
+	// Percentage of moves completed. 100 if there are none.
 	// +optional
 	Percent int32 `json:"percent"`
 
-	// Number of moves in this rebalance, including those that have not begun.
+	// Number of moves in this rebalance, including those that have not started.
 	// +optional
 	MovesTotal int32 `json:"movesTotal"`
 
-	// Number of moves that are done.
+	// Number of completed moves.
 	// +optional
 	MovesDone int32 `json:"movesDone"`
 
@@ -119,43 +116,44 @@ type RebalanceStatus struct {
 	// +optional
 	BytesTotal int64 `json:"bytesTotal"`
 
-	// Size of the keys and values that have been moved, in bytes.
+	// Size of the keys and values moved so far, in bytes.
 	// +optional
 	BytesDone int64 `json:"bytesDone"`
 
-	// When the rebalance will be done if it continues at the present speed.
+	// Estimated completion time, based on the current rate.
 	// +optional
 	ETA *metav1.Time `json:"eta,omitempty"`
 
-	// What the moves are waiting for. Empty if they are not waiting.
+	// Reason why moves are blocked. Empty if they are not.
 	// +optional
 	Blocked string `json:"blocked,omitempty"`
 }
 
-// MemberStatus is a node of the cluster.
+// MemberStatus is the observed state of a node.
 //
-// Keys and Bytes are for a first impression: they are written again when
-// anything else in the status changes, or when they are off by more than half.
-// Exact figures are the nodes' metrics.
+// Keys and Bytes are approximate. They are updated only when another status field changes, or when
+// they are off by more than half. The nodes' metrics have the exact values.
 type MemberStatus struct {
 	// Name of the pod.
 	Name string `json:"name"`
 
-	// ID that the node keeps on its volume. It changes if the pod loses its volume.
+	// ID that the node stores on its volume. It changes if the pod loses its volume.
 	// +optional
 	NodeID string `json:"nodeID,omitempty"`
 
-	// Joining: the node has no data yet. Active: it holds its share. Leaving: it is
-	// handing its data to the other nodes. Lost: its volume is gone, and its data is
-	// being copied from the other nodes.
+	// Membership state of the node.
+	// Joining: it has no data yet.
+	// Active: it holds its share of the data.
+	// Leaving: its data is moving to other nodes.
+	// Lost: its volume is gone, and its replicas are being rebuilt from other nodes.
 	// +optional
 	State MemberState `json:"state,omitempty"`
 
-	// Zone of the machine that the pod runs on.
+	// Zone of the Kubernetes node that the pod runs on.
 	// +optional
 	Zone string `json:"zone,omitempty"`
 
-	// Whether the node answers the operator.
+	// Whether the node responds to the operator.
 	// +optional
 	Up bool `json:"up"`
 
@@ -167,7 +165,7 @@ type MemberStatus struct {
 	// +optional
 	Leaders int32 `json:"leaders"`
 
-	// Number of partitions that this node has a copy of.
+	// Number of partition replicas on this node.
 	// +optional
 	Replicas int32 `json:"replicas"`
 
@@ -180,12 +178,12 @@ type MemberStatus struct {
 	// +optional
 	Bytes int64 `json:"bytes"`
 
-	// When the node last answered; only set while it does not.
+	// Time when the node last responded. Set only while it is unreachable.
 	// +optional
 	LastSeen *metav1.Time `json:"lastSeen,omitempty"`
 }
 
-// MemberState says what the ring makes of a node.
+// MemberState is the membership state of a node.
 type MemberState string
 
 // The member states.
@@ -194,22 +192,22 @@ const (
 	MemberJoining MemberState = "Joining"
 	// MemberActive holds its share of the data.
 	MemberActive MemberState = "Active"
-	// MemberLeaving hands its data to the others and is then removed.
+	// MemberLeaving is moving its data to other nodes, and is then removed.
 	MemberLeaving MemberState = "Leaving"
-	// MemberLost has lost its volume for good; its data is copied from the others.
+	// MemberLost has permanently lost its volume. Its replicas are rebuilt from other nodes.
 	MemberLost MemberState = "Lost"
 )
 
-// The types of the conditions of a KVCluster.
+// The condition types of a KVCluster.
 const (
-	// ConditionAvailable is True while every partition has a leader and a quorum:
-	// every key can be read and written.
+	// ConditionAvailable is True while every partition has a leader and a quorum, so that every key
+	// can be read and written.
 	ConditionAvailable = "Available"
-	// ConditionProgressing is True while the operator works towards the spec.
+	// ConditionProgressing is True while the operator is applying the spec.
 	ConditionProgressing = "Progressing"
-	// ConditionRebalanced is True while all data is where the ring wants it.
+	// ConditionRebalanced is True while every replica is in sync and on its assigned node.
 	ConditionRebalanced = "Rebalanced"
-	// ConditionDegraded is True while something is not as it should be and will
-	// not be so merely by finishing what is under way.
+	// ConditionDegraded is True while the cluster has a problem that the operations in progress will
+	// not resolve.
 	ConditionDegraded = "Degraded"
 )

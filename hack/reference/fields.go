@@ -12,30 +12,31 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-const fieldsHead = `# KVCluster, field by field
+const fieldsHead = `# Kubernetes API reference
 
-This page is made from the definitions of KVCluster, [KVUser](#kvuser) and [KVBackup](#kvbackup) by ` + "`make generate`" + `. ` + "`kubectl explain kvcluster.spec`" + ` says the same.
-Every field of the spec has a default, so an empty spec is a cluster of three nodes.
+This page lists the fields of KVCluster, [KVUser](#kvuser) and [KVBackup](#kvbackup). ` + "`kubectl explain kvcluster.spec`" + ` shows the
+same descriptions. ` + "`make generate`" + ` generates the page from the CRDs.
+
+Every field of a KVCluster's spec is optional. An empty spec creates a cluster of three nodes.
 `
 
 const usersHead = `
 ## KVUser
 
-A KVUser is a user of a KVCluster in the same namespace.
+A KVUser is an [ACL user](../security.md#users-and-acls) of a KVCluster in the same namespace.
 `
 
 const backupsHead = `
 ## KVBackup
 
-A KVBackup is a backup of a KVCluster in the same namespace. Whoever makes one asks for a backup now, and whoever deletes it
-deletes the backup.
+A KVBackup represents a [backup](backup.md) of a KVCluster in the same namespace. Create one to take an on-demand backup.
+Deleting a KVBackup [deletes its backup](restore.md#deleting-kvbackups).
 `
 
-// ofKubernetes are fields whose content is Kubernetes's own type: its documentation
-// explains what is in them.
+// ofKubernetes lists the fields that have a Kubernetes type. The Kubernetes documentation describes their subfields.
 var ofKubernetes = []string{"resources", "affinity", "tolerations", "topologySpreadConstraints", "imagePullSecrets", "conditions", "clients", "metrics"}
 
-// fieldsPage describes all that the definitions in a folder allow.
+// fieldsPage renders the API reference from the CRDs in a directory.
 func fieldsPage(definitions string) (string, error) {
 	clusters, err := fieldsOf(definitions+"/ringkv.dev_kvclusters.yaml", "##")
 	users, usersErr := fieldsOf(definitions+"/ringkv.dev_kvusers.yaml", "###")
@@ -55,13 +56,13 @@ func fieldsOf(definition, level string) (string, error) {
 	root := crd.Spec.Versions[0].Schema.OpenAPIV3Schema
 	out := new(strings.Builder)
 	for _, part := range []struct{ field, title string }{{"spec", "Spec"}, {"status", "Status"}} {
-		fmt.Fprintf(out, "\n%s %s\n\n| field | type | default | |\n|---|---|---|---|\n", level, part.title)
+		fmt.Fprintf(out, "\n%s %s\n\n| Field | Type | Default | Description |\n|---|---|---|---|\n", level, part.title)
 		writeFields(out, "", root.Properties[part.field])
 	}
 	return out.String(), nil
 }
 
-// writeFields writes a row for each property, and for those inside of it.
+// writeFields writes a row for each property, including nested ones.
 func writeFields(out *strings.Builder, prefix string, s apiextensions.JSONSchemaProps) {
 	for _, name := range order(s) {
 		p := s.Properties[name]
@@ -76,7 +77,7 @@ func writeFields(out *strings.Builder, prefix string, s apiextensions.JSONSchema
 	}
 }
 
-// order returns the names of the properties, those without others inside first.
+// order returns the sorted property names, with nested objects last.
 func order(s apiextensions.JSONSchemaProps) []string {
 	var names []string
 	for name := range s.Properties {
@@ -126,7 +127,7 @@ func defaultOf(p apiextensions.JSONSchemaProps) string {
 	return fmt.Sprintf("`%v`", v)
 }
 
-// cell makes a text fit into a cell of a table.
+// cell formats text for a Markdown table cell.
 func cell(text string) string {
 	return strings.ReplaceAll(strings.Join(strings.Fields(text), " "), "|", `\|`)
 }

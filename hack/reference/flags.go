@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-const flagsHead = `# Flags
+const flagsHead = `# Command-line reference
 
-This page is made from what the programs say with ` + "`--help`" + `, by ` + "`make generate`" + `.
+` + "`make generate`" + ` generates this page from the ` + "`--help`" + ` output of each program.
 `
 
-// flagsPage has what each program, and each command of kvctl, says of itself.
+// flagsPage renders the help text of each program and each kvctl command.
 func flagsPage(programs string) (string, error) {
 	out := new(strings.Builder)
 	out.WriteString(flagsHead)
@@ -38,7 +38,7 @@ func flagsPage(programs string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		text, _, _ = strings.Cut(text, "\nGlobal Flags:") // they are with kvctl itself
+		text, _, _ = strings.Cut(text, "\nGlobal Flags:") // already listed under kvctl
 		fmt.Fprintf(out, "\n### kvctl %s\n\n```text\n%s\n```\n", name, strings.TrimSpace(text))
 	}
 	return out.String(), nil

@@ -1,8 +1,7 @@
-// Command reference writes the pages that are made from the programs themselves:
-// docs/operate/kvcluster.md from the definitions of KVCluster and KVUser, and docs/operate/flags.md
-// from what the programs say with --help.
+// Command reference generates docs/operate/kvcluster.md from the CRDs, and docs/operate/flags.md
+// from the --help output of the programs.
 //
-//	go run ./hack/reference BIN     # the folder with kvnode, kvctl and manager
+//	go run ./hack/reference BIN     # the directory with kvnode, kvctl and manager
 package main
 
 import (

@@ -96,7 +96,7 @@ var _ = Describe("The schema of a KVCluster", func() {
 		Expect(err.Error()).To(ContainSubstring(message))
 	},
 		Entry("no nodes", `{nodes: 0, replicationFactor: 1}`, "should be greater than or equal to 1"),
-		Entry("more replicas than nodes", `{nodes: 2}`, "every replica of a key needs a node of its own"),
+		Entry("more replicas than nodes", `{nodes: 2}`, "each replica needs its own node"),
 		Entry("no replicas", `{replicationFactor: 0}`, "should be greater than or equal to 1"),
 		Entry("too many replicas", `{nodes: 9, replicationFactor: 8}`, "should be less than or equal to 7"),
 		Entry("partitions that are no power of two", `{partitions: 100}`, "Unsupported value: 100"),
@@ -116,7 +116,7 @@ var _ = Describe("The schema of a KVCluster", func() {
 		Entry("an unknown retention", `{storage: {whenScaled: Recycle}}`, "Unsupported value"),
 		Entry("a negative pace", `{rebalance: {bytesPerSecond: "-1"}}`, "must be 0 (no limit) or at least 1Ki"),
 		Entry("no concurrent moves", `{rebalance: {maxConcurrentMoves: 0}}`, "should be greater than or equal to 1"),
-		Entry("a load balancer class without a load balancer", `{service: {loadBalancerClass: a/b}}`, "needs service.type LoadBalancer"),
+		Entry("a load balancer class without a load balancer", `{service: {loadBalancerClass: a/b}}`, "requires service.type LoadBalancer"),
 		Entry("an unknown service type", `{service: {type: ExternalName}}`, "Unsupported value"),
 		Entry("one address for all pods", `{service: {clusterAddress: "kv.example.com:6380"}}`, "should match"),
 		Entry("one outside address for all pods", `{service: {outsideAddress: "kv.example.com"}}`, "should match"),
@@ -126,15 +126,15 @@ var _ = Describe("The schema of a KVCluster", func() {
 		Entry("a Secret without a name", `{tls: {secretName: ""}}`, "should be at least 1 chars"),
 		Entry("an unknown way of asking clients", `{tls: {secretName: a, clientAuth: Maybe}}`, "Unsupported value"),
 		Entry("backups nowhere", `{backup: {}}`, "spec.backup.url: Required value"),
-		Entry("backups to a web page", `{backup: {url: "https://s3.example/acme"}}`, "url must be s3://BUCKET or s3://BUCKET/FOLDER, or file:///FOLDER"),
-		Entry("backups to a folder of nobody", `{backup: {url: "file:///shop"}}`, "url file:///FOLDER and volumeClaimName go together"),
-		Entry("a store with its bucket", `{backup: {url: "s3://acme", endpoint: "https://s3.example/acme"}}`, "endpoint must be an address such as https://s3.example.com, without the bucket"),
+		Entry("backups to a web page", `{backup: {url: "https://s3.example/acme"}}`, "url must be s3://BUCKET or s3://BUCKET/PREFIX, or file:///PATH"),
+		Entry("backups to a folder of nobody", `{backup: {url: "file:///shop"}}`, "a file:// url and volumeClaimName must be set together"),
+		Entry("a store with its bucket", `{backup: {url: "s3://acme", endpoint: "https://s3.example/acme"}}`, "endpoint must be a URL such as https://s3.example.com, without the bucket"),
 		Entry("a schedule with seconds", `{backup: {url: "s3://acme", schedule: "0 0 3 * * *"}}`, "schedule must have five fields"),
 		Entry("a schedule in words", `{backup: {url: "s3://acme", schedule: "@daily"}}`, "schedule must have five fields"),
 		Entry("an hour that never comes", `{backup: {url: "s3://acme", schedule: "0 24 * * *"}}`, "hour 0-23"),
-		Entry("a log that is archived all the time", `{backup: {url: "s3://acme", log: {every: 10ms}}}`, "log.every must be from 2s to 1h"),
-		Entry("a beginning on a volume of nobody", `{restore: {url: "file:///shop"}}`, "url file:///FOLDER and volumeClaimName go together"),
-		Entry("the operator's pod labels", `{podLabels: {app.kubernetes.io/instance: other}}`, "the operator finds its pods by them"),
+		Entry("a log that is archived all the time", `{backup: {url: "s3://acme", log: {every: 10ms}}}`, "log.every must be between 2s and 1h"),
+		Entry("a beginning on a volume of nobody", `{restore: {url: "file:///shop"}}`, "a file:// url and volumeClaimName must be set together"),
+		Entry("the operator's pod labels", `{podLabels: {app.kubernetes.io/instance: other}}`, "the operator uses them to select its pods"),
 		Entry("the operator's annotations", `{podAnnotations: {ringkv.dev/x: other}}`, "the operator uses these annotations"),
 	)
 
@@ -158,12 +158,12 @@ var _ = Describe("The schema of a KVCluster", func() {
 		Expect(apierrors.IsInvalid(err)).To(BeTrue(), "got %v", err)
 		Expect(err.Error()).To(ContainSubstring(message))
 	},
-		Entry("where databases lie", ``, `{databases: Whole}`, "databases cannot be changed after the cluster was created: make a new KVCluster"),
+		Entry("where databases lie", ``, `{databases: Whole}`, "databases cannot be changed after the cluster was created: create a new KVCluster"),
 		Entry("where databases lie by leaving it out", `{databases: Whole}`, ``, "databases cannot be changed"),
 		Entry("the class of a load balancer", `{service: {type: LoadBalancer, loadBalancerClass: a/b}}`, `{service: {type: LoadBalancer, loadBalancerClass: a/c}}`, "set type to ClusterIP and remove loadBalancerClass"),
 		Entry("the class of a load balancer from none", `{service: {type: LoadBalancer}}`, `{service: {type: LoadBalancer, loadBalancerClass: a/c}}`, "loadBalancerClass cannot be changed while service.type is LoadBalancer"),
 		Entry("TLS between nodes away from under a password", `{access: {}}`, `{access: {}, peerTLS: {mode: Disabled}}`, "remove access before you set peerTLS.mode to Disabled"),
-		Entry("the nodes to fewer than the replicas", `{nodes: 5}`, `{nodes: 2}`, "every replica of a key needs a node of its own"),
+		Entry("the nodes to fewer than the replicas", `{nodes: 5}`, `{nodes: 2}`, "each replica needs its own node"),
 	)
 
 	It("lets the volumes change until there are any", func(ctx context.Context) {

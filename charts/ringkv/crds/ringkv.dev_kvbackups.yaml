@@ -23,7 +23,7 @@ spec:
       jsonPath: .spec.cluster
       name: Cluster
       type: string
-    - description: How long ago the moment is that the backup is of
+    - description: Age of the backup
       jsonPath: .status.taken
       name: Taken
       type: date
@@ -35,21 +35,21 @@ spec:
       jsonPath: .status.size
       name: Size
       type: string
-    - description: How long ago it was read back whole
+    - description: Time since the last verification
       jsonPath: .status.verified
       name: Verified
       type: date
-    - description: True if it can be restored
+    - description: True if the backup can be restored
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       priority: 1
       type: string
-    - description: What is wrong, or under way
+    - description: Reason of the Ready condition
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       priority: 1
       type: string
-    - description: Name for spec.restore.backup
+    - description: Name to use in spec.restore.backup
       jsonPath: .status.backup
       name: Backup
       priority: 1
@@ -58,11 +58,11 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          KVBackup is a backup of a KVCluster in the same namespace. Whoever makes a KVBackup asks for a
-          backup now. Those that are made otherwise get a KVBackup by themselves. Deleting a KVBackup
-          deletes the backup, unless the deletion includes the newest one or leaves fewer than
-          spec.backup.keep.atLeast; the annotation ringkv.dev/delete-backup: "true" overrides that.
-          Deleting the KVCluster or the namespace deletes no backup.
+          KVBackup represents a backup of a KVCluster in the same namespace. Create a KVBackup to take an
+          on-demand backup. The operator creates one for every other backup. Deleting a KVBackup deletes
+          its backup, unless the deletion includes the latest backup or would leave fewer than
+          spec.backup.keep.atLeast. The annotation ringkv.dev/delete-backup: "true" overrides this
+          safeguard. Deleting the KVCluster or the namespace never deletes a backup.
         properties:
           apiVersion:
             description: |-
@@ -82,17 +82,17 @@ spec:
           metadata:
             type: object
           spec:
-            description: Which backup it is.
+            description: Identifies the backup.
             properties:
               backup:
-                description: Name of the backup in its place. If not set, it is the
-                  name of the KVBackup.
+                description: Name of the backup in the backup location. Defaults to
+                  the name of the KVBackup.
                 maxLength: 63
                 pattern: ^[A-Za-z0-9][-A-Za-z0-9_.]*$
                 type: string
               cluster:
-                description: Name of the KVCluster, in the namespace of the KVBackup.
-                  It must have spec.backup.
+                description: Name of a KVCluster in the same namespace. That cluster
+                  must have spec.backup set.
                 maxLength: 52
                 minLength: 1
                 type: string
@@ -100,18 +100,19 @@ spec:
             - cluster
             type: object
             x-kubernetes-validations:
-            - message: 'a KVBackup cannot be changed: make another one'
+            - message: 'the spec of a KVBackup is immutable: create a new KVBackup
+                instead'
               rule: self == oldSelf
           status:
-            description: What the operator has last seen of the backup.
+            description: Most recently observed state of the backup.
             properties:
               backup:
-                description: The backup as CLUSTERID/NAME, for spec.restore.backup
+                description: The backup as CLUSTERID/NAME, for use in spec.restore.backup
                   of a new KVCluster.
                 type: string
               conditions:
-                description: The condition Ready is True if the backup is whole and
-                  can be restored.
+                description: The Ready condition is True if the backup is complete
+                  and can be restored.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -175,28 +176,29 @@ spec:
                 format: int64
                 type: integer
               observedGeneration:
-                description: Generation of the spec that this status is about.
+                description: Generation of the spec that this status reflects.
                 format: int64
                 type: integer
               size:
-                description: Size of keys and values, for people.
+                description: Total size of the keys and values, in human-readable
+                  form.
                 type: string
               storedBytes:
-                description: Size of the backup in its place, in bytes.
+                description: Storage used by the backup, in bytes.
                 format: int64
                 type: integer
               taken:
                 description: |-
-                  Moment that the backup is of. It has every write that was acknowledged before, and none
-                  that began later.
+                  Snapshot time. The backup contains every write acknowledged before this time, and none that
+                  started after it.
                 format: date-time
                 type: string
               url:
-                description: Where it is, as spec.backup.url of the KVCluster said
-                  when it was made.
+                description: 'Backup location: the KVCluster''s spec.backup.url when
+                  the backup was taken.'
                 type: string
               verified:
-                description: When it was last read back whole.
+                description: Time when the backup was last verified.
                 format: date-time
                 type: string
             type: object
@@ -204,7 +206,7 @@ spec:
         - spec
         type: object
         x-kubernetes-validations:
-        - message: the name of a backup has at most 63 characters
+        - message: the name of a backup must have at most 63 characters
           rule: has(self.spec.backup) || self.metadata.name.size() <= 63
     served: true
     storage: true

@@ -27,11 +27,11 @@ spec:
       jsonPath: .status.readyNodes
       name: Ready
       type: integer
-    - description: Number of copies of each key
+    - description: Replication factor
       jsonPath: .status.replicationFactor
       name: RF
       type: integer
-    - description: Share of the data that is where it should be
+    - description: Progress of the rebalance
       jsonPath: .status.rebalance.progress
       name: Rebalance
       type: string
@@ -39,16 +39,16 @@ spec:
       jsonPath: .status.conditions[?(@.type=="Available")].status
       name: Available
       type: string
-    - description: 'Whether clients must log in: Required, Optional or Open'
+    - description: 'Authentication mode: Required, Optional or Open'
       jsonPath: .status.access.mode
       name: Access
       type: string
-    - description: What is wrong, if anything
+    - description: Reason of the Degraded condition
       jsonPath: .status.conditions[?(@.type=="Degraded")].reason
       name: Degraded
       priority: 1
       type: string
-    - description: How long ago the moment is that the newest backup is of
+    - description: Age of the latest backup
       jsonPath: .status.backup.last
       name: Backup
       priority: 1
@@ -65,8 +65,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          KVCluster is a distributed key-value store. It consists of nodes with a volume
-          each, and keeps a copy of every key on several of them.
+          KVCluster is a Redis-compatible, replicated key-value store. Each of its nodes is a pod with its
+          own volume, and each key is replicated to several nodes.
         properties:
           apiVersion:
             description: |-
@@ -87,20 +87,21 @@ spec:
             type: object
           spec:
             default: {}
-            description: What you want the cluster to be.
+            description: Desired state of the cluster.
             properties:
               access:
                 description: |-
-                  Who may use the cluster. An empty field (access: {}) means that clients must log in
-                  with the password in the Secret NAME-access, which the operator makes. Without this
-                  field everybody may do everything. It switches peerTLS on, since passwords must not
-                  be readable between the nodes.
+                  Client authentication. With `access: {}`, clients must authenticate with the password in the
+                  Secret NAME-access, which the operator creates. If unset, every client has full access. Setting
+                  this field also enables peer TLS, to protect passwords in transit between nodes.
                 properties:
                   metrics:
                     default: Open
                     description: |-
-                      Open: everybody may read the nodes' metrics. Required: only users who may run INFO.
-                      A change replaces the pods one at a time.
+                      Whether the nodes' metrics endpoint requires authentication. Changing it triggers a rolling
+                      restart.
+                      Open: anyone can read the metrics.
+                      Required: only users with permission to run INFO can read them.
                     enum:
                     - Open
                     - Required
@@ -108,11 +109,11 @@ spec:
                   mode:
                     default: Required
                     description: |-
-                      Required: clients must log in.
-                      Optional: logins are checked, and clients that send none are served all the same.
-                      It is for the time in which you give a running cluster's applications their password.
-                      Open: everybody may do everything. Any password is accepted.
-                      A change takes effect at once.
+                      Whether clients must authenticate. Changes take effect immediately.
+                      Required: clients must authenticate.
+                      Optional: credentials are checked, but clients that send none are still served. Use this while
+                      you distribute passwords to the applications of a running cluster.
+                      Open: every client has full access, and any password is accepted.
                     enum:
                     - Open
                     - Optional
@@ -120,62 +121,62 @@ spec:
                     type: string
                   secretName:
                     description: |-
-                      Name of the Secret with the password of the user default, who may do everything.
-                      Its key password has at least 16 characters. To replace a password without an
-                      outage, put the old one into previousPassword until no application uses it any more.
-                      If not set, it is NAME-access. If there is no such Secret, the operator makes it,
-                      with a random password.
+                      Name of the Secret that holds the password of the user "default", which has full access. Its
+                      `password` key must have at least 16 characters. To rotate the password without downtime, keep
+                      the old one in `previousPassword` until no application uses it. Defaults to NAME-access. If the
+                      Secret does not exist, the operator creates it with a random password.
                     maxLength: 253
                     minLength: 1
                     type: string
                 type: object
               backup:
                 description: |-
-                  Where backups of the cluster go, and when they are made. Without this field there are none.
-                  The nodes make them while clients go on working. If the place cannot be reached, the
-                  condition BackedUp says so, and the cluster serves on.
+                  Location, schedule and retention of backups. If unset, no backups are taken. The nodes take
+                  backups online. If the location is unreachable, the cluster keeps serving and the BackedUp
+                  condition reports the problem.
                 properties:
                   encryption:
-                    description: How the store encrypts what it keeps.
+                    description: Server-side encryption settings for the object store.
                     properties:
                       kmsKey:
                         description: |-
-                          Key of the store's key management, such as alias/backups. If not set, it is as the bucket
-                          says.
+                          KMS key to encrypt backups with, such as alias/backups. If unset, the bucket's default
+                          encryption applies.
                         maxLength: 2048
                         type: string
                     type: object
                   endpoint:
-                    description: Address of the store, such as https://s3.example.com.
-                      If not set, it is that of Amazon S3.
+                    description: Endpoint of the object store, such as https://s3.example.com.
+                      Defaults to Amazon S3.
                     maxLength: 512
                     type: string
                     x-kubernetes-validations:
-                    - message: endpoint must be an address such as https://s3.example.com,
+                    - message: endpoint must be a URL such as https://s3.example.com,
                         without the bucket
                       rule: self.matches('^https?://[^/?# ]+/?$')
                   final:
                     description: |-
-                      Set to true to have one more backup made before the volumes are deleted with the KVCluster
-                      (storage.whenDeleted: Delete). What clients write after it began is lost, so stop them
-                      first. If it cannot be made within ten minutes, the KVCluster goes and the volumes stay.
+                      If true, a final backup is taken before the volumes are deleted with the KVCluster
+                      (storage.whenDeleted: Delete). Writes made after this backup starts are lost, so stop your
+                      clients first. If the backup does not complete within ten minutes, the KVCluster is deleted but
+                      the volumes are kept.
                     type: boolean
                   keep:
                     default: {}
-                    description: How long backups are kept.
+                    description: Retention policy for backups.
                     properties:
                       atLeast:
                         default: 3
-                        description: Number of good backups that are kept in any case,
-                          however old they are.
+                        description: Minimum number of good backups to keep, regardless
+                          of their age.
                         format: int32
                         maximum: 1000
                         minimum: 1
                         type: integer
                       days:
                         default: 14
-                        description: A backup is deleted when it is older than this
-                          many days; 0 means never.
+                        description: Number of days after which a backup is deleted.
+                          0 keeps backups forever.
                         format: int32
                         maximum: 36500
                         minimum: 0
@@ -183,65 +184,67 @@ spec:
                     type: object
                   log:
                     description: |-
-                      Archives the log between backups as well, so that the cluster can be restored to any second.
-                      An empty field (log: {}) is enough. Without it, a restore goes back to a backup.
+                      Enables log archiving for point-in-time recovery. Use `log: {}` for the defaults. Without it,
+                      you can restore only to the time of a backup.
                     properties:
                       every:
                         default: 10s
                         description: |-
-                          How often each node archives what was written. If everything is lost at once, so is what was
-                          written since then. Each time is an upload, which stores charge for.
+                          Interval at which each node uploads its recent writes. If the whole cluster is lost, writes
+                          since the last upload are lost with it. A shorter interval means more requests, which object
+                          stores charge for.
                         type: string
                         x-kubernetes-validations:
-                        - message: log.every must be from 2s to 1h
+                        - message: log.every must be between 2s and 1h
                           rule: duration(self) >= duration('2s') && duration(self)
                             <= duration('1h')
                     type: object
                   region:
-                    description: Region of the bucket, if the store has regions and
-                      does not tell which.
+                    description: Region of the bucket. Set it only if automatic detection
+                      fails.
                     maxLength: 64
                     type: string
                   schedule:
                     default: 0 3 * * *
                     description: |-
-                      When a backup is made: minute, hour, day, month and weekday as in cron, in UTC. An empty
-                      text means that backups are only made when somebody asks for one, with a KVBackup or with
-                      `kubectl kv backup now`.
+                      Backup schedule in cron format (minute, hour, day of month, month, day of week), in UTC. An
+                      empty string disables scheduled backups. You can still take one by creating a KVBackup or
+                      running `kubectl kv backup now`.
                     maxLength: 100
                     type: string
                     x-kubernetes-validations:
-                    - message: 'schedule must have five fields with one space between
-                        them: minute, hour, day, month, weekday, such as 0 3 * * *
-                        (there are no seconds, and no words such as @daily)'
+                    - message: schedule must have five fields separated by single
+                        spaces (minute, hour, day, month, weekday), such as 0 3 *
+                        * *; seconds and macros such as @daily are not supported
                       rule: self == '' || self.matches('^[^ ]+( [^ ]+){4}$')
-                    - message: 'schedule has a value that cannot be: minute is 0-59,
-                        hour 0-23, day 1-31, month 1-12 or JAN-DEC, weekday 0-6 or
-                        SUN-SAT (0 is Sunday)'
+                    - message: 'schedule has an invalid value: use minute 0-59, hour
+                        0-23, day 1-31, month 1-12 or JAN-DEC, weekday 0-6 or SUN-SAT
+                        (0 is Sunday)'
                       rule: self.split(' ').size() != 5 || [0, 1, 2, 3, 4].all(i,
                         self.split(' ')[i].matches('^(([*]|N(-N)?)(/[1-9][0-9]*)?(,|$))+$'.replace('N',
                         ['[0-5]?[0-9]', '([01]?[0-9]|2[0-3])', '(0?[1-9]|[12][0-9]|3[01])',
                         '(0?[1-9]|1[0-2]|[A-Za-z]{3})', '([0-6]|[A-Za-z]{3})'][i])))
                   secretName:
                     description: |-
-                      Name of the Secret with the credentials, in the namespace of the KVCluster. Its keys are
-                      AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. The nodes take up new credentials in the same
-                      Secret without a restart, within two minutes. Another name replaces the pods one at a time.
-                      If not set, the pods' own identity counts: see serviceAccountAnnotations.
+                      Name of a Secret in the KVCluster's namespace with the keys AWS_ACCESS_KEY_ID and
+                      AWS_SECRET_ACCESS_KEY. The nodes reload updated credentials within two minutes, without a
+                      restart. Changing the name triggers a rolling restart. If unset, the pods use their workload
+                      identity; see serviceAccountAnnotations.
                     maxLength: 253
                     minLength: 1
                     type: string
                   url:
                     description: |-
-                      s3://BUCKET or s3://BUCKET/FOLDER for Amazon S3 and stores like it, or file:///FOLDER for a
-                      folder on the volume that volumeClaimName names. Several clusters may share a place.
+                      Backup location: s3://BUCKET or s3://BUCKET/PREFIX for Amazon S3 and compatible object stores,
+                      or file:///PATH for a directory on the volume named by volumeClaimName. Several clusters can
+                      share a location.
                     maxLength: 1024
                     minLength: 1
                     type: string
                   verify:
                     default: Weekly
-                    description: How often the newest backup is read back whole, to
-                      see that it can be restored.
+                    description: How often to read the latest backup in full, to verify
+                      that it can be restored.
                     enum:
                     - Never
                     - Daily
@@ -250,9 +253,9 @@ spec:
                     type: string
                   volumeClaimName:
                     description: |-
-                      Name of a PersistentVolumeClaim that all pods can mount at the same time (ReadWriteMany), in
-                      the namespace of the KVCluster. Only with url file:///FOLDER. Another name replaces the pods
-                      one at a time.
+                      Name of a ReadWriteMany PersistentVolumeClaim in the KVCluster's namespace, which all pods
+                      mount. Required for a file:// URL, and not allowed otherwise. Changing it triggers a rolling
+                      restart.
                     maxLength: 253
                     minLength: 1
                     type: string
@@ -260,28 +263,28 @@ spec:
                 - url
                 type: object
                 x-kubernetes-validations:
-                - message: url must be s3://BUCKET or s3://BUCKET/FOLDER, or file:///FOLDER
-                    for a folder on the volume that volumeClaimName names
+                - message: url must be s3://BUCKET or s3://BUCKET/PREFIX, or file:///PATH
+                    for a directory on the volume named by volumeClaimName
                   rule: self.url.matches('^(s3://[a-z0-9][-a-z0-9.]{1,61}[a-z0-9](/[^?#]*)?|file:///[^?#]*)$')
-                - message: 'url file:///FOLDER and volumeClaimName go together: the
-                    folder is on that volume, which all pods mount'
+                - message: 'a file:// url and volumeClaimName must be set together:
+                    the directory is on that volume, which all pods mount'
                   rule: self.url.startsWith('file:') == has(self.volumeClaimName)
-                - message: endpoint, region and secretName are for url s3://BUCKET
-                    only
+                - message: endpoint, region and secretName require an s3:// url
                   rule: '!self.url.startsWith(''file:'') || (!has(self.endpoint) &&
                     !has(self.region) && !has(self.secretName))'
               compaction:
                 default: {}
                 description: |-
-                  How long the log of a partition may get before a snapshot replaces it. The log of a partition with
-                  more than 16 MiB of data may always have half of what is beyond that.
+                  Thresholds at which a partition's log is replaced by a snapshot. To limit snapshot writes, a
+                  partition with more than 16 MiB of data also waits until its log is half the size of the data
+                  above 16 MiB.
                 properties:
                   bytes:
                     anyOf:
                     - type: integer
                     - type: string
                     default: 16Mi
-                    description: Size of the log.
+                    description: Size of the log that triggers a snapshot.
                     pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
@@ -291,7 +294,7 @@ spec:
                         0
                   operations:
                     default: 100000
-                    description: Number of writes in the log.
+                    description: Number of writes in the log that triggers a snapshot.
                     format: int64
                     minimum: 100
                     type: integer
@@ -299,29 +302,28 @@ spec:
               databases:
                 default: Spread
                 description: |-
-                  Where the keys of databases 0 to 15 lie. Cannot be changed later.
-                  Spread: those of database 0 are spread over all nodes. Each of the others is whole: it
-                  lies in one partition, and all that happens in it is atomic, as in one Redis.
-                  Whole: database 0 is whole, too. Applications that were made for one Redis then run with
-                  an address and nothing else changed, and their data has to fit into one node.
+                  How database 0 is stored. Cannot be changed after creation. Databases 1 to 15 are always stored
+                  in a single partition each, where all operations are atomic, as on a standalone Redis server.
+                  Spread: database 0 is sharded across all nodes.
+                  Whole: database 0 is also stored in a single partition. Applications written for standalone
+                  Redis then need only a new address, but their data must fit on one node.
                 enum:
                 - Spread
                 - Whole
                 type: string
               failover:
                 default: {}
-                description: What to do when a partition has lost a majority of its
-                  copies.
+                description: Behavior when a partition loses its quorum.
                 properties:
                   onQuorumLoss:
                     default: Wait
                     description: |-
-                      What to do when a partition has lost a majority of its copies and they do not
-                      come back. A change takes effect at once.
-                      Wait: its keys cannot be read or written until enough copies are back.
-                      PromoteSurvivor: after two minutes, a remaining copy continues alone if it
-                      certainly has every acknowledged write. With replicationFactor 2, either copy
-                      does. Until the other copy is back or replaced, this is the only one.
+                      What to do when a majority of a partition's replicas are down and do not return. Changes take
+                      effect immediately.
+                      Wait: the partition is unavailable for reads and writes until a majority is back.
+                      PromoteSurvivor: after two minutes, a surviving replica continues alone if it is certain to have
+                      every acknowledged write. With replicationFactor 2, both replicas qualify. The partition has no
+                      redundancy until the other replica returns or is replaced.
                     enum:
                     - Wait
                     - PromoteSurvivor
@@ -329,18 +331,17 @@ spec:
                 type: object
               image:
                 description: |-
-                  Container image of the nodes. A change replaces the pods one at a time.
-                  If you leave it empty, a new cluster gets the operator's default image, and
-                  keeps it when the operator is upgraded. If you remove this field later, the
-                  nodes run the image in `status.fallbackImage`: the last one that worked on
-                  all of them. Removing the field therefore takes back an upgrade that failed.
-                  To take back one that succeeded, name the old image.
+                  Container image of the nodes. Changing it triggers a rolling upgrade. If unset, a new cluster
+                  uses the operator's default image, and keeps that image when the operator is upgraded. If you
+                  remove this field later, the nodes run `status.fallbackImage`, the last image that worked on all
+                  of them. Removing the field therefore rolls back a failed upgrade. To roll back a completed
+                  upgrade, set the previous image. That works only if the upgrade did not raise the log format
+                  (event FormatRaised).
                 maxLength: 512
                 type: string
               imagePullSecrets:
-                description: |-
-                  Secrets with the credentials for pulling the image. A change replaces the
-                  pods one at a time.
+                description: Secrets with credentials for pulling the image. Changing
+                  them triggers a rolling restart.
                 items:
                   description: |-
                     LocalObjectReference contains enough information to let you locate the
@@ -364,13 +365,13 @@ spec:
                 x-kubernetes-list-type: map
               networkPolicy:
                 description: |-
-                  Makes a NetworkPolicy for the pods. Without this field there is none. Some networks of
-                  Kubernetes ignore policies: spec.access and spec.peerTLS guard the cluster anyway.
+                  If set, the operator creates a NetworkPolicy for the pods. Some network plugins do not enforce
+                  policies; spec.access and spec.peerTLS protect the cluster regardless.
                 properties:
                   clients:
                     description: |-
-                      Who reaches the ports for clients: pods or namespaces by their labels, or addresses, as
-                      in the field from of a NetworkPolicy.
+                      Pods, namespaces or IP blocks that may connect to the client ports, in the format of a
+                      NetworkPolicy's `from` field.
                     items:
                       description: |-
                         NetworkPolicyPeer describes a peer to allow traffic to/from. Only certain combinations of
@@ -508,8 +509,9 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   metrics:
-                    description: Who reads the metrics on port 9090. Nobody if not
-                      set. Kubernetes itself always reaches it.
+                    description: |-
+                      Pods, namespaces or IP blocks that may connect to the metrics port, 9090. If unset, none may.
+                      The kubelet's probes are always allowed.
                     items:
                       description: |-
                         NetworkPolicyPeer describes a peer to allow traffic to/from. Only certain combinations of
@@ -651,26 +653,27 @@ spec:
               nodes:
                 default: 3
                 description: |-
-                  Number of nodes; each is a pod with its own volume. `kubectl scale` sets
-                  this field. When it changes, data moves between the nodes while clients go
-                  on working. A node is removed only after all of its data is on other nodes.
+                  Number of nodes. Each node is a pod with its own volume. `kubectl scale` sets this field. When
+                  it changes, data is rebalanced online, and a node is removed only after all of its data is on
+                  other nodes. If the cluster spans zones, use a multiple of the number of zones: the zone with
+                  the fewest nodes limits the capacity.
                 format: int32
                 maximum: 500
                 minimum: 1
                 type: integer
               otlpEndpoint:
                 description: |-
-                  Where the nodes send traces of HTTP and gRPC calls: the address of a collector
-                  that takes OTLP over HTTP, such as http://collector.monitoring:4318. A change
-                  replaces the pods one at a time.
+                  URL of an OTLP/HTTP collector for traces of HTTP and gRPC calls, such as
+                  http://collector.monitoring:4318. Changing it triggers a rolling restart.
                 maxLength: 1024
                 pattern: ^https?://[^/]+
                 type: string
               partitions:
                 description: |-
-                  Number of parts that the keys are divided into at least; a power of two. Without it a cluster
-                  has as many as its nodes need, and splits them by itself when it gets more nodes, data or load.
-                  Data moves between nodes one partition at a time. A lower number than there are changes nothing.
+                  Minimum number of partitions, a power of two. A partition is the unit of replication and
+                  rebalancing. If unset, the cluster starts with as many as its nodes need, and splits them
+                  automatically as nodes, data or load grow. Partitions are never merged, so a value below the
+                  current number has no effect.
                 enum:
                 - 1
                 - 2
@@ -687,64 +690,64 @@ spec:
                 type: integer
               peerTLS:
                 description: |-
-                  TLS between the nodes, and between them and the operator. New clusters have it anyway.
-                  An older one gets it with an empty field (peerTLS: {}): its pods are replaced one at a
-                  time, and clients notice nothing. If you remove the field, it goes back.
+                  Mutual TLS between the nodes, and between the nodes and the operator. New clusters have it by
+                  default. To enable it on an older cluster, set `peerTLS: {}`, which triggers a rolling restart
+                  without downtime. If you remove the field, the cluster reverts to `status.peerTLS.default`.
                 properties:
                   issuerSecretName:
                     description: |-
-                      Name of a Secret with the authority that signs the certificates: its own
-                      certificate (tls.crt) and private key (tls.key). cert-manager makes one with
-                      isCA: true. If not set, the operator makes an authority for this cluster alone,
-                      in the Secret NAME-ca. Delete that Secret to get a new authority: the nodes go
-                      over to it without a restart.
+                      Name of a Secret with the certificate (tls.crt) and private key (tls.key) of the certificate
+                      authority (CA) that signs the peer certificates. A cert-manager Certificate with isCA: true
+                      produces such a Secret. If unset, the operator creates a CA for this cluster in the Secret
+                      NAME-ca. Delete that Secret to rotate the CA; the nodes switch to the new one without a restart.
                     maxLength: 253
                     minLength: 1
                     type: string
                   mode:
                     default: Required
                     description: |-
-                      Required: everybody who comes to port 7000 needs a certificate of this cluster.
-                      Disabled: nobody does, and whoever reaches the port can read and destroy all data. It is for
-                      going back to an operator or image that knows no TLS there.
-                      A change replaces the pods one at a time.
+                      Whether the peer port, 7000, requires mutual TLS. Changing it triggers a rolling restart.
+                      Required: every connection needs a certificate of this cluster.
+                      Disabled: anyone who can reach the port can read and destroy all data. Use this only to roll
+                      back to an operator or image without peer TLS support.
                     enum:
                     - Disabled
                     - Required
                     type: string
                   operatorSecretName:
                     description: |-
-                      Name of a Secret with the same for the operator. Its certificate needs the DNS name
-                      operator.NAME.NAMESPACE.ringkv.internal, and the usage client authentication.
+                      Name of a Secret with your own certificate for the operator, with the same keys as secretName.
+                      The certificate must have the DNS name operator.NAME.NAMESPACE.ringkv.internal and allow client
+                      authentication.
                     maxLength: 253
                     minLength: 1
                     type: string
                   secretName:
                     description: |-
-                      Name of a Secret with the certificate of the nodes (tls.crt), its private key
-                      (tls.key) and the authorities to trust (ca.crt), if the operator should make
-                      none. The certificate needs the DNS name node.NAME.NAMESPACE.ringkv.internal, and
-                      the usages client and server authentication. You renew it.
+                      Name of a Secret with your own certificate for the nodes (tls.crt), its private key (tls.key)
+                      and the CAs to trust (ca.crt). The certificate must have the DNS name
+                      node.NAME.NAMESPACE.ringkv.internal and allow both client and server authentication. If this is
+                      set, the operator neither issues nor renews certificates.
                     maxLength: 253
                     minLength: 1
                     type: string
                 type: object
                 x-kubernetes-validations:
-                - message: 'peerTLS.secretName and peerTLS.operatorSecretName go together:
-                    one certificate is for the nodes, the other one for the operator'
+                - message: 'peerTLS.secretName and peerTLS.operatorSecretName must
+                    be set together: one certificate is for the nodes and the other
+                    for the operator'
                   rule: has(self.secretName) == has(self.operatorSecretName)
-                - message: peerTLS needs either issuerSecretName, and the operator
-                    makes the certificates, or secretName and operatorSecretName with
-                    certificates of yours
+                - message: 'peerTLS.issuerSecretName and peerTLS.secretName are mutually
+                    exclusive: set issuerSecretName to let the operator issue certificates,
+                    or secretName and operatorSecretName to provide your own'
                   rule: '!has(self.secretName) || !has(self.issuerSecretName)'
               placement:
-                description: Which machines the pods may run on. A change replaces
-                  the pods one at a time.
+                description: Scheduling constraints for the pods. Changing them triggers
+                  a rolling restart.
                 properties:
                   affinity:
-                    description: |-
-                      Affinity of the pods. If you leave it empty, Kubernetes places the pods of the
-                      cluster on different machines where it can.
+                    description: Affinity rules for the pods. If unset, the pods of
+                      a cluster prefer different Kubernetes nodes.
                     properties:
                       nodeAffinity:
                         description: Describes node affinity scheduling rules for
@@ -1665,14 +1668,15 @@ spec:
                   nodeSelector:
                     additionalProperties:
                       type: string
-                    description: Labels that a machine must have.
+                    description: Labels that a Kubernetes node must have to run the
+                      pods.
                     type: object
                   priorityClassName:
-                    description: PriorityClass of the pods. It must exist.
+                    description: Name of an existing PriorityClass for the pods.
                     maxLength: 253
                     type: string
                   tolerations:
-                    description: Taints of machines that the pods tolerate.
+                    description: Tolerations of the pods.
                     items:
                       description: |-
                         The pod this Toleration is attached to tolerates any taint that matches
@@ -1714,8 +1718,8 @@ spec:
                     x-kubernetes-list-type: atomic
                   topologySpreadConstraints:
                     description: |-
-                      Topology spread constraints of the pods. If you leave it empty, Kubernetes
-                      spreads the pods over zones and machines where it can.
+                      Topology spread constraints for the pods. If unset, the pods are spread across zones and
+                      Kubernetes nodes where possible.
                     items:
                       description: TopologySpreadConstraint specifies how to spread
                         matching pods among the given topology.
@@ -1893,8 +1897,8 @@ spec:
               podAnnotations:
                 additionalProperties:
                   type: string
-                description: Extra annotations for the pods. A change replaces the
-                  pods one at a time.
+                description: Additional annotations for the pods. Changing them triggers
+                  a rolling restart.
                 maxProperties: 64
                 type: object
                 x-kubernetes-validations:
@@ -1904,25 +1908,25 @@ spec:
               podLabels:
                 additionalProperties:
                   type: string
-                description: Extra labels for the pods. A change replaces the pods
-                  one at a time.
+                description: Additional labels for the pods. Changing them triggers
+                  a rolling restart.
                 maxProperties: 64
                 type: object
                 x-kubernetes-validations:
                 - message: 'podLabels must not contain ringkv.dev/* or the app.kubernetes.io
                     labels name, instance, component and managed-by: the operator
-                    finds its pods by them'
+                    uses them to select its pods'
                   rule: self.all(k, !k.startsWith('ringkv.dev/') && !(k in ['app.kubernetes.io/name',
                     'app.kubernetes.io/instance', 'app.kubernetes.io/component', 'app.kubernetes.io/managed-by']))
               reads:
                 default: Lease
                 description: |-
-                  Which replica may answer a read. A change takes effect at once.
-                  Lease: the leader, from memory, as long as a majority has confirmed it
-                  recently. Reads are linearizable.
-                  ReadIndex: the leader, after it has asked a majority. Reads are linearizable
-                  even if the clocks of the machines cannot be trusted, and take longer.
-                  Any: any replica. Reads may return old values.
+                  How reads are served. Changes take effect immediately.
+                  Lease: the leader serves reads locally while a majority has recently confirmed its leadership.
+                  Reads are linearizable.
+                  ReadIndex: the leader checks with a majority before it replies. Reads are slower, but
+                  linearizable even if the clocks are unreliable.
+                  Any: any replica serves reads, which may return stale values.
                 enum:
                 - Lease
                 - ReadIndex
@@ -1930,15 +1934,15 @@ spec:
                 type: string
               rebalance:
                 default: {}
-                description: Limits for moving data between nodes.
+                description: Limits on moving data between nodes.
                 properties:
                   bytesPerSecond:
                     anyOf:
                     - type: integer
                     - type: string
                     description: |-
-                      Bytes per second that each node may send to move data, such as 50Mi. There is
-                      no limit if it is 0 or not set.
+                      Maximum rate at which each node sends data to move partitions, such as 50Mi. Unlimited if 0 or
+                      unset.
                     pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
@@ -1949,36 +1953,35 @@ spec:
                         || quantity(string(self)).compareTo(quantity('0')) == 0
                   maxConcurrentMoves:
                     default: 4
-                    description: Number of partitions that may move at the same time.
+                    description: Maximum number of partitions that move at the same
+                      time.
                     format: int32
                     maximum: 256
                     minimum: 1
                     type: integer
                   paused:
                     description: |-
-                      Set to true to stop moving data for balance or for removing nodes. Moves that
-                      have begun are finished, and lost copies are still replaced.
+                      If true, no new moves start for rebalancing or for removing nodes. Moves in progress finish, and
+                      lost replicas are still replaced.
                     type: boolean
                 type: object
               replicationFactor:
                 default: 3
                 description: |-
-                  Number of nodes that keep a copy of each key, at most `nodes`. A write is
-                  acknowledged when a majority of them have it on stable storage. A change
-                  takes effect at once: copies are made or removed in the background.
+                  Number of replicas of each key. Must not exceed `nodes`. A write is acknowledged once a majority
+                  of replicas have it on disk. When this field changes, replicas are added or removed in the
+                  background.
                 format: int32
                 maximum: 7
                 minimum: 1
                 type: integer
               resources:
                 description: |-
-                  CPU and memory of each node, as for any container. There is no default: set
-                  at least the requests in production. Pods without requests are evicted first,
-                  and a namespace with a quota refuses them.
-                  Data may use three quarters of the memory limit. Further writes are refused
-                  with an OOM error; reads and deletes continue. Without a limit, data can use
-                  all memory of the machine.
-                  A change replaces the pods one at a time.
+                  CPU and memory of each node. There is no default. In production, set at least the requests: pods
+                  without requests are evicted first, and are rejected in namespaces with a quota. Data can use
+                  three quarters of the memory limit. Beyond that, writes fail with an OOM error, while reads and
+                  deletes still work. Without a limit, data can use all the memory of the Kubernetes node.
+                  Changing this field triggers a rolling restart.
                 properties:
                   claims:
                     description: |-
@@ -2051,84 +2054,86 @@ spec:
                     == 0'
               restore:
                 description: |-
-                  What a new cluster begins with: a backup of another one, which may have had another number
-                  of nodes, copies and partitions. Clients are served when all of it is there. After that
-                  this field is ignored, and can be removed.
+                  Backup to restore when the cluster is created. The source cluster can have a different number of
+                  nodes, replicas and partitions. The cluster serves clients after all data is loaded. From then
+                  on, this field is ignored and can be removed.
                 properties:
                   backup:
                     description: |-
-                      Name of the backup. If several clusters in the place have one of this name, write
-                      CLUSTERID/NAME. If not set, it is the newest.
+                      Name of the backup to restore. Use CLUSTERID/NAME if several clusters in the location have a
+                      backup with this name. Defaults to the latest backup.
                     maxLength: 128
                     type: string
                   cluster:
                     description: |-
-                      Cluster whose backups are restored: NAME or NAMESPACE/NAME of its KVCluster, or its cluster
-                      ID. Required if the location has backups of several clusters; status.restore.candidates then
-                      lists them. With ifNoBackup: StartEmpty the default is this KVCluster's namespace and name.
+                      Source cluster: the NAME or NAMESPACE/NAME of its KVCluster, or its cluster ID. Required if the
+                      location has backups of several clusters, which status.restore.candidates then lists. With
+                      ifNoBackup: StartEmpty, it defaults to this KVCluster's namespace and name.
                     maxLength: 128
                     type: string
                   endpoint:
-                    description: Address of the store, such as https://s3.example.com.
-                      If not set, it is that of Amazon S3.
+                    description: Endpoint of the object store, such as https://s3.example.com.
+                      Defaults to Amazon S3.
                     maxLength: 512
                     type: string
                     x-kubernetes-validations:
-                    - message: endpoint must be an address such as https://s3.example.com,
+                    - message: endpoint must be a URL such as https://s3.example.com,
                         without the bucket
                       rule: self.matches('^https?://[^/?# ]+/?$')
                   expiry:
                     default: Keep
                     description: |-
-                      What becomes of keys that expire.
-                      Keep: at the same moment as they would have. Those whose time is over do not come back.
-                      Shift: they live on for as long as they had left then.
+                      How to restore keys that have a TTL.
+                      Keep: keys keep their original expiry time. Keys that have expired since are not restored.
+                      Shift: keys get the TTL that they had remaining at the restored point in time.
                     enum:
                     - Keep
                     - Shift
                     type: string
                   ifNoBackup:
                     description: |-
-                      What happens if the location has no backup of that cluster.
-                      Wait (the default): the cluster does not start, and the condition Degraded says why.
-                      StartEmpty: it starts empty, so that one manifest serves for the first installation and for
-                      recovery. It still waits if the location cannot be read. Retained volumes take precedence
+                      What to do if the location has no backup of the source cluster.
+                      Wait (default): the cluster does not start, and the Degraded condition gives the reason.
+                      StartEmpty: the cluster starts empty, so that one manifest works for both installation and
+                      recovery. It still waits if the location is unreadable, and retained volumes take precedence
                       over backups. This is the only form of spec.restore that can be added to a running cluster.
                     enum:
                     - Wait
                     - StartEmpty
                     type: string
                   region:
-                    description: Region of the bucket, if the store has regions and
-                      does not tell which.
+                    description: Region of the bucket. Set it only if automatic detection
+                      fails.
                     maxLength: 64
                     type: string
                   secretName:
                     description: |-
-                      Name of the Secret with the credentials, in the namespace of the KVCluster. Its keys are
-                      AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. The nodes take up new credentials in the same
-                      Secret without a restart, within two minutes. Another name replaces the pods one at a time.
-                      If not set, the pods' own identity counts: see serviceAccountAnnotations.
+                      Name of a Secret in the KVCluster's namespace with the keys AWS_ACCESS_KEY_ID and
+                      AWS_SECRET_ACCESS_KEY. The nodes reload updated credentials within two minutes, without a
+                      restart. Changing the name triggers a rolling restart. If unset, the pods use their workload
+                      identity; see serviceAccountAnnotations.
                     maxLength: 253
                     minLength: 1
                     type: string
                   time:
-                    description: Moment to go back to, such as 2026-12-21T14:03:00Z.
-                      If not set, it is that of the backup.
+                    description: |-
+                      Target time for point-in-time recovery, such as 2026-12-21T14:03:00Z. Defaults to the time of
+                      the backup.
                     format: date-time
                     type: string
                   url:
                     description: |-
-                      s3://BUCKET or s3://BUCKET/FOLDER for Amazon S3 and stores like it, or file:///FOLDER for a
-                      folder on the volume that volumeClaimName names. Several clusters may share a place.
+                      Backup location: s3://BUCKET or s3://BUCKET/PREFIX for Amazon S3 and compatible object stores,
+                      or file:///PATH for a directory on the volume named by volumeClaimName. Several clusters can
+                      share a location.
                     maxLength: 1024
                     minLength: 1
                     type: string
                   volumeClaimName:
                     description: |-
-                      Name of a PersistentVolumeClaim that all pods can mount at the same time (ReadWriteMany), in
-                      the namespace of the KVCluster. Only with url file:///FOLDER. Another name replaces the pods
-                      one at a time.
+                      Name of a ReadWriteMany PersistentVolumeClaim in the KVCluster's namespace, which all pods
+                      mount. Required for a file:// URL, and not allowed otherwise. Changing it triggers a rolling
+                      restart.
                     maxLength: 253
                     minLength: 1
                     type: string
@@ -2136,44 +2141,43 @@ spec:
                 - url
                 type: object
                 x-kubernetes-validations:
-                - message: 'ifNoBackup: StartEmpty restores the newest state, if there
-                    is one: remove it, or remove backup and time'
+                - message: 'ifNoBackup: StartEmpty always restores the latest state
+                    and cannot be combined with backup or time: remove ifNoBackup,
+                    or remove backup and time'
                   rule: '!has(self.ifNoBackup) || self.ifNoBackup != ''StartEmpty''
                     || (!has(self.backup) && !has(self.time))'
-                - message: url must be s3://BUCKET or s3://BUCKET/FOLDER, or file:///FOLDER
-                    for a folder on the volume that volumeClaimName names
+                - message: url must be s3://BUCKET or s3://BUCKET/PREFIX, or file:///PATH
+                    for a directory on the volume named by volumeClaimName
                   rule: self.url.matches('^(s3://[a-z0-9][-a-z0-9.]{1,61}[a-z0-9](/[^?#]*)?|file:///[^?#]*)$')
-                - message: 'url file:///FOLDER and volumeClaimName go together: the
-                    folder is on that volume, which all pods mount'
+                - message: 'a file:// url and volumeClaimName must be set together:
+                    the directory is on that volume, which all pods mount'
                   rule: self.url.startsWith('file:') == has(self.volumeClaimName)
-                - message: endpoint, region and secretName are for url s3://BUCKET
-                    only
+                - message: endpoint, region and secretName require an s3:// url
                   rule: '!self.url.startsWith(''file:'') || (!has(self.endpoint) &&
                     !has(self.region) && !has(self.secretName))'
               service:
                 default: {}
-                description: The Service that clients connect to. It has the name
-                  of the KVCluster.
+                description: The Service that clients connect to. It has the same
+                  name as the KVCluster.
                 properties:
                   annotations:
                     additionalProperties:
                       type: string
-                    description: Annotations of the Service.
+                    description: Annotations for the Service.
                     maxProperties: 64
                     type: object
                   clusterAddress:
                     description: |-
-                      Address (host:port) that the nodes announce to clients of Redis Cluster, such
-                      as $(POD_NAME).kv.example.com:6380. $(POD_NAME) stands for the name of the pod.
-                      If not set, it is the DNS name of the pod inside Kubernetes with port 6380.
-                      A change replaces the pods one at a time.
+                      Address (host:port) that the nodes announce to Redis Cluster clients, such as
+                      $(POD_NAME).kv.example.com:6380. $(POD_NAME) is replaced with the name of the pod. Defaults to
+                      the pod's DNS name inside Kubernetes and port 6380. Changing it triggers a rolling restart.
                     maxLength: 253
                     pattern: ^[A-Za-z0-9.-]*\$\(POD_NAME\)[A-Za-z0-9.-]*:[1-9][0-9]{0,4}$
                     type: string
                   labels:
                     additionalProperties:
                       type: string
-                    description: Extra labels of the Service.
+                    description: Additional labels for the Service.
                     maxProperties: 64
                     type: object
                     x-kubernetes-validations:
@@ -2185,15 +2189,14 @@ spec:
                         'app.kubernetes.io/managed-by']))
                   loadBalancerClass:
                     description: |-
-                      Which implementation of load balancers to use, as in the Service's field of
-                      this name. Only with type LoadBalancer. To change it, first set type to
-                      ClusterIP.
+                      Load balancer implementation, as in the Service field of the same name. Requires type
+                      LoadBalancer. To change it, first set type to ClusterIP.
                     maxLength: 253
                     type: string
                   loadBalancerSourceRanges:
                     description: |-
-                      Client addresses that the load balancer lets in, such as 10.0.0.0/8; all if
-                      not set. Only with type LoadBalancer.
+                      Client IP ranges that the load balancer accepts, such as 10.0.0.0/8. If unset, it accepts all.
+                      Requires type LoadBalancer.
                     items:
                       type: string
                     maxItems: 64
@@ -2201,12 +2204,11 @@ spec:
                     x-kubernetes-list-type: atomic
                   outsideAddress:
                     description: |-
-                      Second address for clients of Redis Cluster that cannot reach the pods
-                      directly, such as $(POD_NAME).kv.example.com:443. $(POD_NAME) stands for the
-                      name of the pod; without a port it is 6381. If set, the pods also listen on
-                      port 6381 and announce this address to clients that connect there. Clients on
-                      other ports are not affected. With spec.tls, port 6381 uses TLS.
-                      A change replaces the pods one at a time.
+                      Additional address for Redis Cluster clients that cannot reach the pods directly, such as
+                      $(POD_NAME).kv.example.com:443. $(POD_NAME) is replaced with the name of the pod, and the port
+                      defaults to 6381. If set, the pods also listen on port 6381 and announce this address to clients
+                      that connect there. Clients on other ports are not affected. If spec.tls is set, port 6381 uses
+                      TLS. Changing this field triggers a rolling restart.
                     maxLength: 253
                     pattern: ^[A-Za-z0-9.-]*\$\(POD_NAME\)[A-Za-z0-9.-]*(:[1-9][0-9]{0,4})?$
                     type: string
@@ -2220,14 +2222,15 @@ spec:
                     type: string
                 type: object
                 x-kubernetes-validations:
-                - message: service.loadBalancerClass needs service.type LoadBalancer
+                - message: service.loadBalancerClass requires service.type LoadBalancer
                   rule: '!has(self.loadBalancerClass) || self.type == ''LoadBalancer'''
-                - message: service.loadBalancerSourceRanges needs service.type LoadBalancer
+                - message: service.loadBalancerSourceRanges requires service.type
+                    LoadBalancer
                   rule: '!has(self.loadBalancerSourceRanges) || self.type == ''LoadBalancer'''
                 - message: 'service.loadBalancerClass cannot be changed while service.type
                     is LoadBalancer: set type to ClusterIP and remove loadBalancerClass,
-                    then set both to what you want (the load balancer is replaced
-                    and may get another address)'
+                    then set both to the new values (this replaces the load balancer,
+                    so its address may change)'
                   rule: self.type != 'LoadBalancer' || oldSelf.type != 'LoadBalancer'
                     || (has(self.loadBalancerClass) == has(oldSelf.loadBalancerClass)
                     && (!has(self.loadBalancerClass) || self.loadBalancerClass ==
@@ -2236,19 +2239,19 @@ spec:
                 additionalProperties:
                   type: string
                 description: |-
-                  Annotations for the ServiceAccount of the pods. They give the pods an identity for the bucket
-                  of their backups, such as eks.amazonaws.com/role-arn. Pods that run take it up when they are
-                  restarted.
+                  Annotations for the pods' ServiceAccount, such as eks.amazonaws.com/role-arn. Use them to give
+                  the pods a workload identity for the backup bucket. Running pods pick up a change at their next
+                  restart.
                 maxProperties: 64
                 type: object
               stopped:
                 description: |-
-                  Set to true to stop all pods and keep the volumes with all data. Clients
-                  cannot connect until you set it back to false.
+                  If true, all pods are stopped, and the volumes and their data are kept. Clients cannot connect
+                  until you set it back to false.
                 type: boolean
               storage:
                 default: {}
-                description: The volume of each node.
+                description: Persistent volume of each node.
                 properties:
                   size:
                     anyOf:
@@ -2256,10 +2259,9 @@ spec:
                     - type: string
                     default: 1Gi
                     description: |-
-                      Size of each volume. To enlarge the volumes, raise it: they grow in place and
-                      without a restart if their storage class allows volume expansion. If they
-                      cannot grow, set it back. Volumes never shrink: one that is larger than this
-                      stays as it is.
+                      Size of each volume. If the StorageClass allows volume expansion, raising it expands the volumes
+                      in place, without a restart. If expansion fails, set the previous size again. Volumes never
+                      shrink, so one that is already larger keeps its size.
                     pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
@@ -2269,17 +2271,17 @@ spec:
                         0
                   storageClassName:
                     description: |-
-                      StorageClass of the volumes. If you leave it empty, they get the default class
-                      of the Kubernetes cluster. It can be changed until the cluster has started.
-                      Volumes that exist by then keep their class.
+                      StorageClass of the volumes. If unset, the default StorageClass is used. It can be changed only
+                      until the cluster has started, and volumes that already exist keep their class.
                     maxLength: 253
                     type: string
                   whenDeleted:
                     default: Retain
                     description: |-
-                      What happens to the data when you delete the KVCluster. Retain: the volumes
-                      stay, and a new KVCluster with the same name in the same namespace starts with
-                      all data. Delete: the volumes are deleted with all data.
+                      What happens to the volumes when the KVCluster is deleted.
+                      Retain: the volumes are kept. A new KVCluster with the same namespace and name adopts them with
+                      all their data.
+                      Delete: the volumes and their data are deleted.
                     enum:
                     - Retain
                     - Delete
@@ -2287,9 +2289,8 @@ spec:
                   whenScaled:
                     default: Delete
                     description: |-
-                      What happens to the volume of a node that is removed because you lowered
-                      `nodes`. Delete: it is deleted. Retain: it stays. In either case all of its
-                      data is on other nodes before the node is removed.
+                      Whether to delete or retain the volume of a node that is removed by lowering `nodes`. In both
+                      cases, all of the node's data is moved to other nodes first.
                     enum:
                     - Retain
                     - Delete
@@ -2298,27 +2299,28 @@ spec:
               sync:
                 default: Always
                 description: |-
-                  When a write is flushed to disk. A change takes effect at once.
-                  Always: before it is acknowledged.
-                  Interval: within a second after it is acknowledged. If a machine loses power,
-                  it loses up to the last second of writes. They are lost for good if the other
-                  copies are lost in the same second.
+                  When writes are flushed to disk. Changes take effect immediately.
+                  Always: before the write is acknowledged.
+                  Interval: within a second after the write is acknowledged. A node that loses power loses up to
+                  one second of writes. These writes are lost permanently if the other replicas fail within the
+                  same second.
                 enum:
                 - Always
                 - Interval
                 type: string
               tls:
                 description: |-
-                  Opens extra ports for clients that connect with TLS: 6389 for Redis clients, 6390 for
-                  clients of Redis Cluster, and 8443 for HTTP and gRPC. The ports without TLS stay
-                  open. Adding, changing or removing this field replaces the pods one at a time. A
-                  renewed certificate in the same Secret is used without a restart.
+                  Enables TLS for clients on additional ports: 6389 for Redis clients, 6390 for Redis Cluster
+                  clients, and 8443 for HTTP and gRPC. The plaintext ports stay open unless `plain` is Refused.
+                  Adding, changing or removing this field triggers a rolling restart. A renewed certificate in the
+                  same Secret is reloaded without a restart.
                 properties:
                   clientAuth:
                     default: None
                     description: |-
-                      Whether clients must present a certificate. None: they need not. Require: they
-                      must present one that is signed by an authority in ca.crt of the Secret.
+                      Whether clients must present a certificate (mutual TLS).
+                      None: no client certificate is needed.
+                      Require: clients must present a certificate signed by a CA in the Secret's ca.crt.
                     enum:
                     - None
                     - Require
@@ -2326,19 +2328,20 @@ spec:
                   plain:
                     default: Allowed
                     description: |-
-                      What becomes of the client ports without TLS. Allowed: they stay open. Refused:
-                      only `kubectl port-forward`, and so `kubectl kv`, reaches them. Ports 6379, 6380
-                      and 8080 are closed to everybody else. A change replaces the pods one at a time.
+                      Whether the plaintext client ports (6379, 6380 and 8080) accept connections. Changing it
+                      triggers a rolling restart.
+                      Allowed: the ports stay open.
+                      Refused: the ports are reachable only through `kubectl port-forward`, and therefore by `kubectl
+                      kv`.
                     enum:
                     - Allowed
                     - Refused
                     type: string
                   secretName:
                     description: |-
-                      Name of the Secret with the certificate (tls.crt) and its private key
-                      (tls.key), in the namespace of the KVCluster. It usually has the type
-                      kubernetes.io/tls. As long as it is missing or cannot be used, running pods
-                      keep their present TLS settings.
+                      Name of a Secret in the KVCluster's namespace with the certificate (tls.crt) and its private key
+                      (tls.key), usually of type kubernetes.io/tls. While the Secret is missing or invalid, running
+                      pods keep their current TLS settings.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -2349,73 +2352,72 @@ spec:
               virtualNodes:
                 default: 128
                 description: |-
-                  Number of points that each node has on the hash ring. More points spread the
-                  partitions more evenly. A change takes effect at once and moves data.
+                  Number of points per node on the hash ring. More points distribute the partitions more evenly.
+                  Changing it starts a rebalance immediately.
                 format: int32
                 maximum: 1024
                 minimum: 1
                 type: integer
             type: object
             x-kubernetes-validations:
-            - message: 'every replica of a key needs a node of its own: replicationFactor
-                must not be larger than nodes (to use fewer nodes, lower replicationFactor
+            - message: 'each replica needs its own node: replicationFactor must not
+                be larger than nodes (to use fewer nodes, lower replicationFactor
                 first)'
               rule: '!has(self.replicationFactor) || !has(self.nodes) || self.replicationFactor
                 <= self.nodes'
-            - message: 'access needs TLS between the nodes, or passwords could be
-                read there: remove access before you set peerTLS.mode to Disabled'
+            - message: 'access requires TLS between the nodes to protect passwords:
+                remove access before you set peerTLS.mode to Disabled'
               rule: '!has(self.access) || !has(self.peerTLS) || self.peerTLS.mode
                 != ''Disabled'''
           status:
-            description: What the operator has last seen of the cluster.
+            description: Most recently observed state of the cluster.
             properties:
               access:
-                description: Who may use the cluster.
+                description: Authentication settings that the nodes have applied.
                 properties:
                   mode:
-                    description: Mode in force on the nodes.
+                    description: Authentication mode that the nodes have applied.
                     type: string
                   revision:
-                    description: Version of the list of users that is in force. Every
-                      change of a user raises it.
+                    description: Revision of the user list that the nodes have applied.
+                      It increases with every change to a user.
                     format: int64
                     type: integer
                 type: object
               backup:
-                description: The backups that are in their place. `kubectl get kvbackups`
+                description: Summary of the cluster's backups. `kubectl get kvbackups`
                   lists them.
                 properties:
                   count:
-                    description: Number of whole backups.
+                    description: Number of complete backups.
                     format: int32
                     type: integer
                   last:
-                    description: Moment that the newest whole backup is of.
+                    description: Snapshot time of the latest complete backup.
                     format: date-time
                     type: string
                   next:
-                    description: When the next one is made.
+                    description: Time of the next scheduled backup.
                     format: date-time
                     type: string
                   storedBytes:
-                    description: Size of all backups in their place, in bytes.
+                    description: Storage used by all backups, in bytes.
                     format: int64
                     type: integer
                   verified:
-                    description: When a backup was last read back whole.
+                    description: Time when a backup was last verified.
                     format: date-time
                     type: string
                 type: object
               clusterID:
                 description: |-
-                  Random ID of the cluster, set when it starts for the first time. From then on
-                  it never starts again with empty volumes.
+                  Random ID, assigned when the cluster first starts. Once it is set, the cluster never
+                  reinitializes itself on empty volumes.
                 type: string
               conditions:
                 description: |-
-                  The conditions Available, Progressing, Rebalanced and Degraded are always
-                  present, and BackedUp is if spec.backup is set. They are Unknown if the operator
-                  cannot tell.
+                  Available, Progressing, Rebalanced and Degraded are always present. BackedUp is present if
+                  spec.backup is set. A condition is Unknown if the operator cannot determine it.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -2475,32 +2477,30 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               epoch:
-                description: 'Version of the membership: it rises when nodes join
-                  or leave.'
+                description: Version of the cluster's membership. It increases when
+                  nodes join or leave.
                 format: int64
                 type: integer
               fallbackImage:
                 description: |-
-                  Container image that the nodes run if spec.image is empty: the last one with
-                  which all nodes were ready and had all of their data. For a cluster that has
-                  never been ready, it is the operator's default when the cluster was created.
+                  Image that the nodes run if spec.image is unset: the last image with which all nodes were ready
+                  and had all their data. If the cluster has never been ready, it is the operator's default image
+                  at the time of creation.
                 type: string
               image:
-                description: |-
-                  Container image that the nodes should run now. During an upgrade some pods
-                  still run the previous one.
+                description: Current target image of the nodes. During an upgrade,
+                  some pods still run the previous image.
                 type: string
               members:
                 description: |-
-                  All nodes, sorted by name. A pod that lost its volume is listed twice until its
-                  data has been copied again: once as Lost and once as the new node.
+                  All nodes, sorted by name. A pod that lost its volume is listed twice until its replicas are
+                  rebuilt: once as Lost, and once as the new node.
                 items:
                   description: |-
-                    MemberStatus is a node of the cluster.
+                    MemberStatus is the observed state of a node.
 
-                    Keys and Bytes are for a first impression: they are written again when
-                    anything else in the status changes, or when they are off by more than half.
-                    Exact figures are the nodes' metrics.
+                    Keys and Bytes are approximate. They are updated only when another status field changes, or when
+                    they are off by more than half. The nodes' metrics have the exact values.
                   properties:
                     bytes:
                       description: |-
@@ -2514,8 +2514,8 @@ spec:
                       format: int64
                       type: integer
                     lastSeen:
-                      description: When the node last answered; only set while it
-                        does not.
+                      description: Time when the node last responded. Set only while
+                        it is unreachable.
                       format: date-time
                       type: string
                     leaders:
@@ -2526,28 +2526,29 @@ spec:
                       description: Name of the pod.
                       type: string
                     nodeID:
-                      description: ID that the node keeps on its volume. It changes
+                      description: ID that the node stores on its volume. It changes
                         if the pod loses its volume.
                       type: string
                     ready:
                       description: Whether the pod is ready.
                       type: boolean
                     replicas:
-                      description: Number of partitions that this node has a copy
-                        of.
+                      description: Number of partition replicas on this node.
                       format: int32
                       type: integer
                     state:
                       description: |-
-                        Joining: the node has no data yet. Active: it holds its share. Leaving: it is
-                        handing its data to the other nodes. Lost: its volume is gone, and its data is
-                        being copied from the other nodes.
+                        Membership state of the node.
+                        Joining: it has no data yet.
+                        Active: it holds its share of the data.
+                        Leaving: its data is moving to other nodes.
+                        Lost: its volume is gone, and its replicas are being rebuilt from other nodes.
                       type: string
                     up:
-                      description: Whether the node answers the operator.
+                      description: Whether the node responds to the operator.
                       type: boolean
                     zone:
-                      description: Zone of the machine that the pod runs on.
+                      description: Zone of the Kubernetes node that the pod runs on.
                       type: string
                   required:
                   - name
@@ -2560,28 +2561,29 @@ spec:
                 type: integer
               observedGeneration:
                 description: |-
-                  Generation of the spec that this status is about. If it is lower than
-                  metadata.generation, the operator has not seen the latest change yet.
+                  Generation of the spec that this status reflects. If it is lower than metadata.generation, the
+                  operator has not processed the latest change yet.
                 format: int64
                 type: integer
               peerTLS:
-                description: How the port between the nodes is guarded.
+                description: State of TLS on the peer port.
                 properties:
                   default:
                     description: |-
-                      Whether the cluster has TLS there if spec.peerTLS is not set. It is Required for a
-                      cluster that was made by an operator that knows TLS, or that got TLS with spec.access,
-                      and Disabled for others.
+                      Mode that applies if spec.peerTLS is unset. It is Required if the cluster was created by an
+                      operator with peer TLS support, or if spec.access enabled peer TLS. Otherwise it is Disabled.
                     type: string
                   expires:
-                    description: When the certificate of the nodes ends. The operator
-                      renews those that it made.
+                    description: Expiry time of the nodes' certificate. The operator
+                      renews the certificates that it issued.
                     format: date-time
                     type: string
                   mode:
                     description: |-
-                      Disabled: by nothing. Required: everybody needs a certificate of this cluster.
-                      Switching: it is on the way from one to the other.
+                      Current mode of the peer port.
+                      Disabled: connections are not authenticated.
+                      Required: every connection needs a certificate of this cluster.
+                      Switching: the cluster is changing from one mode to the other.
                     type: string
                 type: object
               readyNodes:
@@ -2589,15 +2591,13 @@ spec:
                 format: int32
                 type: integer
               rebalance:
-                description: Progress of moving data to where it should be.
+                description: Progress of the current rebalance.
                 properties:
                   blocked:
-                    description: What the moves are waiting for. Empty if they are
-                      not waiting.
+                    description: Reason why moves are blocked. Empty if they are not.
                     type: string
                   bytesDone:
-                    description: Size of the keys and values that have been moved,
-                      in bytes.
+                    description: Size of the keys and values moved so far, in bytes.
                     format: int64
                     type: integer
                   bytesTotal:
@@ -2606,50 +2606,48 @@ spec:
                     format: int64
                     type: integer
                   eta:
-                    description: When the rebalance will be done if it continues at
-                      the present speed.
+                    description: Estimated completion time, based on the current rate.
                     format: date-time
                     type: string
                   movesDone:
-                    description: Number of moves that are done.
+                    description: Number of completed moves.
                     format: int32
                     type: integer
                   movesTotal:
                     description: Number of moves in this rebalance, including those
-                      that have not begun.
+                      that have not started.
                     format: int32
                     type: integer
                   percent:
-                    description: Percentage of the moves that are done; 100 if there
-                      are none.
+                    description: Percentage of moves completed. 100 if there are none.
                     format: int32
                     type: integer
                   progress:
                     description: |-
-                      Summary for people: "100%" when all data is where it should be, "40%" on the
-                      way, "Pending" before moves can begin, "CopiesMissing" or "Stopped", and "Unknown"
-                      if the operator cannot tell.
+                      Human-readable progress: "100%" when the cluster is balanced, a lower percentage during a
+                      rebalance, "Pending" before moves can start, "CopiesMissing" while replicas are missing,
+                      "Stopped", or "Unknown" if the operator cannot determine it.
                     type: string
                   reason:
-                    description: Why data moves. Empty if it does not.
+                    description: Cause of the rebalance. Empty if none is in progress.
                     type: string
                 type: object
               replicationFactor:
-                description: |-
-                  Number of copies that each key should have now. It follows
+                description: Current target number of replicas of each key. It follows
                   spec.replicationFactor.
                 format: int32
                 type: integer
               restore:
-                description: The backup that the cluster began with.
+                description: Source and progress of the restore that initialized the
+                  cluster.
                 properties:
                   backup:
-                    description: The backup, as CLUSTERID/NAME.
+                    description: Source backup, as CLUSTERID/NAME.
                     type: string
                   candidates:
                     description: |-
-                      Clusters that have backups in the location, the most recent first, while the restore waits
-                      because spec.restore selects none of them or several.
+                      Clusters that have backups in the location, most recent first. Set only while the restore is
+                      waiting because spec.restore does not select exactly one of them.
                     items:
                       description: BackupSource is a cluster that has backups in a
                         location.
@@ -2659,18 +2657,18 @@ spec:
                           format: int32
                           type: integer
                         clusterID:
-                          description: ID of the cluster, for spec.restore.cluster.
+                          description: Cluster ID, for use in spec.restore.cluster.
                           type: string
                         keys:
-                          description: Number of keys in the newest backup.
+                          description: Number of keys in the latest backup.
                           format: int64
                           type: integer
                         name:
-                          description: NAMESPACE/NAME of its KVCluster. Backups of
+                          description: NAMESPACE/NAME of the KVCluster. Backups from
                             earlier releases do not record it.
                           type: string
                         restorableUntil:
-                          description: Latest time that can be restored.
+                          description: Latest restorable time.
                           format: date-time
                           type: string
                         restoredFrom:
@@ -2683,40 +2681,40 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   changedSettings:
-                    description: Fields of the spec that differed from that KVCluster's
-                      when the restore began.
+                    description: Spec fields that differed from those of the source
+                      KVCluster when the restore started.
                     items:
                       type: string
                     type: array
                     x-kubernetes-list-type: atomic
                   cluster:
-                    description: NAMESPACE/NAME of the KVCluster that made the backup,
-                      if the backup records it.
+                    description: NAMESPACE/NAME of the source KVCluster, if the backup
+                      records it.
                     type: string
                   eta:
-                    description: When the nodes will have all of it if they continue
-                      at the present speed.
+                    description: Estimated completion time, based on the current rate.
                     format: date-time
                     type: string
                   percent:
-                    description: Percentage that the nodes have read. Clients are
-                      served when all of them have all of it.
+                    description: |-
+                      Percentage of the data that has been loaded. The cluster serves clients after every node has
+                      finished.
                     format: int32
                     type: integer
                   time:
-                    description: Moment that the data is of.
+                    description: Point in time that the data is restored to.
                     format: date-time
                     type: string
                 type: object
               selector:
-                description: Label selector of the pods. Autoscalers use it.
+                description: Label selector for the pods, used by autoscalers.
                 type: string
               storageSize:
                 anyOf:
                 - type: integer
                 - type: string
                 description: Size that all volumes have reached. spec.storage.size
-                  cannot be set to less.
+                  cannot be set lower.
                 pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                 x-kubernetes-int-or-string: true
             type: object
@@ -2731,21 +2729,21 @@ spec:
           rule: '!has(oldSelf.status) || !has(oldSelf.status.clusterID) || (has(self.spec.storage.storageClassName)
             == has(oldSelf.spec.storage.storageClassName) && (!has(self.spec.storage.storageClassName)
             || self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName))'
-        - message: 'storage.size may only grow: volumes cannot be made smaller'
+        - message: 'storage.size may only grow: volumes cannot shrink'
           messageExpression: '''storage.size may only grow: all volumes have '' +
-            string(oldSelf.status.storageSize) + '', and volumes cannot be made smaller'''
+            string(oldSelf.status.storageSize) + '', and volumes cannot shrink'''
           rule: '!has(oldSelf.status) || !has(oldSelf.status.storageSize) || quantity(string(self.spec.storage.size)).compareTo(quantity(string(oldSelf.spec.storage.size)))
             >= 0 || quantity(string(self.spec.storage.size)).compareTo(quantity(string(oldSelf.status.storageSize)))
             >= 0'
-        - message: 'a cluster that has started cannot be restored in place: make another
-            KVCluster with spec.restore, and have clients use that one'
+        - message: 'a cluster that has started cannot be restored in place: create
+            a new KVCluster with spec.restore and switch your clients to it'
           rule: '!has(oldSelf.status) || !has(oldSelf.status.clusterID) || !has(self.spec.restore)
             || (has(self.spec.restore.ifNoBackup) && self.spec.restore.ifNoBackup
             == ''StartEmpty'') || (has(oldSelf.spec.restore) && self.spec.restore
             == oldSelf.spec.restore)'
         - fieldPath: .spec.databases
-          message: 'databases cannot be changed after the cluster was created: make
-            a new KVCluster with it, and take the data over with spec.restore'
+          message: 'databases cannot be changed after the cluster was created: create
+            a new KVCluster with the new value and copy the data with spec.restore'
           rule: self.spec.databases == oldSelf.spec.databases || (has(oldSelf.spec.restore)
             && (!has(oldSelf.status) || !has(oldSelf.status.clusterID)))
     served: true

@@ -23,11 +23,11 @@ spec:
       jsonPath: .spec.cluster
       name: Cluster
       type: string
-    - description: True if the user can log in on all nodes
+    - description: True if the user can authenticate on all nodes
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - description: What is wrong, if anything
+    - description: Reason of the Ready condition
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
@@ -43,8 +43,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          KVUser is a user of a KVCluster in the same namespace, such as an application. The name of
-          the KVUser is the user's name.
+          KVUser is an ACL user of a KVCluster in the same namespace, typically for one application. The
+          name of the KVUser is the username.
         properties:
           apiVersion:
             description: |-
@@ -64,31 +64,30 @@ spec:
           metadata:
             type: object
           spec:
-            description: What the user should be.
+            description: Desired state of the user.
             properties:
               cluster:
-                description: Name of the KVCluster, in the namespace of the KVUser.
-                  Cannot be changed.
+                description: Name of a KVCluster in the same namespace. Cannot be
+                  changed.
                 maxLength: 52
                 minLength: 1
                 type: string
                 x-kubernetes-validations:
-                - message: 'the cluster of a user cannot be changed: make another
-                    KVUser'
+                - message: 'cluster cannot be changed: create a new KVUser instead'
                   rule: self == oldSelf
               rules:
                 description: |-
-                  What the user may do, in the words of Redis's ACL rules, such as
-                  "~cart:* +@read +@write +@connection -@dangerous". Passwords and words such as on and nopass
-                  have no place here. If not set, the user may do nothing.
+                  Permissions of the user as Redis ACL rules, such as "~cart:* +@read +@write +@connection
+                  -@dangerous". Passwords and flags such as `on` and `nopass` are not allowed. If unset, the user
+                  has no permissions.
                 maxLength: 16384
                 type: string
               secretName:
                 description: |-
-                  Name of the Secret with the user's password, and previousPassword while it is being
-                  replaced. If not set, it is NAME-kv. If there is no such Secret, the operator makes it,
-                  with a random password and all that an application needs to connect: username,
-                  password, host, port, uri, and ca.crt if the cluster has spec.tls.
+                  Name of the Secret that holds the user's `password` and, during a rotation, `previousPassword`.
+                  Defaults to NAME-kv. If the Secret does not exist, the operator creates it with a random
+                  password and the connection details. Its keys are then username, password, host, port, uri and,
+                  if the cluster has spec.tls, ca.crt.
                 maxLength: 253
                 minLength: 1
                 type: string
@@ -96,11 +95,11 @@ spec:
             - cluster
             type: object
           status:
-            description: What the operator has last seen of the user.
+            description: Most recently observed state of the user.
             properties:
               conditions:
                 description: |-
-                  The condition Ready is True if the user can log in on all nodes, with the rights of
+                  The Ready condition is True if the user can authenticate on all nodes and has the permissions in
                   the spec.
                 items:
                   description: Condition contains details for one aspect of the current
@@ -161,23 +160,23 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: Generation of the spec that this status is about.
+                description: Generation of the spec that this status reflects.
                 format: int64
                 type: integer
               revision:
-                description: Version of the cluster's list of users with which the
-                  user came into force.
+                description: Revision of the cluster's user list in which this user
+                  was applied.
                 format: int64
                 type: integer
               secretName:
-                description: Secret with the user's password.
+                description: Name of the Secret that holds the user's password.
                 type: string
             type: object
         required:
         - spec
         type: object
         x-kubernetes-validations:
-        - message: the name of a user has at most 128 characters
+        - message: the name of a user must have at most 128 characters
           rule: self.metadata.name.size() <= 128
     served: true
     storage: true
