@@ -1,9 +1,9 @@
 apiVersion: v2
 name: ringkv
-description: The ringkv operator, which runs distributed key-value stores (KVCluster)
+description: Kubernetes operator for ringkv, a Redis-compatible, Raft-replicated key-value store
 type: application
 version: 0.1.0
-# The tag of the image. config/default and the manager's default name the same.
+# The image tag. It must match config/default and the manager's default image.
 appVersion: "0.1.0"
 kubeVersion: ">=1.29.0-0"
 home: https://github.com/ringkv/ringkv
@@ -17,11 +17,11 @@ annotations:
   artifacthub.io/links: |
     - name: Manual
       url: https://github.com/ringkv/ringkv#the-manual
-    - name: Changes
+    - name: Changelog
       url: https://github.com/ringkv/ringkv/blob/main/CHANGELOG.md
   artifacthub.io/crds: |
-    - {kind: KVCluster, version: v1alpha1, name: kvclusters.ringkv.dev, displayName: Cluster, description: A distributed key-value store}
-    - {kind: KVUser, version: v1alpha1, name: kvusers.ringkv.dev, displayName: User, description: Who may do what in a cluster}
+    - {kind: KVCluster, version: v1alpha1, name: kvclusters.ringkv.dev, displayName: Cluster, description: A replicated key-value store}
+    - {kind: KVUser, version: v1alpha1, name: kvusers.ringkv.dev, displayName: User, description: An ACL user of a cluster}
     - {kind: KVBackup, version: v1alpha1, name: kvbackups.ringkv.dev, displayName: Backup, description: A backup of a cluster}
   artifacthub.io/crdsExamples: |
     - apiVersion: ringkv.dev/v1alpha1

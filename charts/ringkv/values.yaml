@@ -1,76 +1,76 @@
-# Image of the operator. New KVClusters use it too, unless they name an image.
+# Image of the operator. It is also the default image for new KVClusters.
 image:
   repository: ghcr.io/ringkv/ringkv
-  # Defaults to the appVersion of the chart.
+  # Defaults to the chart's appVersion.
   tag: ""
-  # sha256:..., of exactly this image, whatever the tag becomes.
+  # Pins the image by digest (sha256:...), regardless of the tag.
   digest: ""
   pullPolicy: IfNotPresent
 
-# Image (repository:tag) for new KVClusters that do not name one. Defaults to the operator's image.
+# Image (repository:tag) for new KVClusters that do not set spec.image. Defaults to the operator's image.
 # Existing KVClusters keep their image, so upgrading the operator does not restart their pods.
 nodeImage: ""
 
 # Secrets for pulling the operator's image, such as [{name: registry}].
 imagePullSecrets: []
 
-# Number of operator pods. One works; the others take over if it fails.
+# Number of operator pods. One is the leader; the others are standbys.
 replicas: 2
 
-# Create a PodDisruptionBudget, so that a drain stops only one operator pod at a time.
+# Create a PodDisruptionBudget, so that a drain evicts only one operator pod at a time.
 podDisruptionBudget: true
 
-# Namespaces whose KVClusters the operator manages; all if empty. With a list, the operator gets
-# rights in these namespaces only. It can also read the cluster's nodes and storage classes.
+# Namespaces in which the operator manages KVClusters. Empty means all namespaces. If set, the operator
+# has permissions only in these namespaces, plus read access to Nodes and StorageClasses.
 namespaces: []
 
-# Let the operator make Secrets: the certificates of the nodes, and passwords of which no Secret
-# exists yet. It cannot list or delete Secrets. Without this, new KVClusters have no TLS between
-# their nodes unless spec.peerTLS names your own certificates, and you make every password.
+# Allow the operator to create Secrets for peer certificates and generated passwords. It can never list
+# or delete Secrets. If false, you must create every password Secret yourself, and new KVClusters have
+# TLS between their nodes only if spec.peerTLS refers to your own certificates.
 manageSecrets: true
 
-# Reject attempts to scale, change or delete the StatefulSet of a KVCluster directly, which would
-# stop nodes before their data has moved. The message says what to do instead. Needs Kubernetes
-# 1.30 or later; on older versions this has no effect.
+# Reject direct attempts to scale, change or delete the StatefulSet of a KVCluster, which would stop
+# nodes before their data has moved. The error names the command to use instead. Requires Kubernetes
+# 1.30 or later, and has no effect on earlier versions.
 admissionPolicy: true
 
-# Number of KVClusters that the operator works on at the same time.
+# Number of KVClusters that the operator reconciles concurrently.
 concurrency: 8
 
 metrics:
-  # Serve the operator's metrics (port 8080) with TLS, and only to those who may get them: bind their
-  # service account to the ClusterRole RELEASE-metrics-reader.
+  # Serve the operator's metrics (port 8080) over TLS and require authorization. Bind the scraper's
+  # ServiceAccount to the ClusterRole RELEASE-metrics-reader.
   secure: false
 
-# Have the Prometheus operator's Prometheus read the metrics of the operator (a ServiceMonitor) and of all
-# nodes (a PodMonitor). A KVCluster with access.metrics: Required needs a PodMonitor of its own, with a login.
+# Create a ServiceMonitor for the operator and a PodMonitor for all nodes. Requires the Prometheus Operator.
+# A KVCluster with access.metrics: Required needs its own PodMonitor, with credentials.
 monitors:
   enabled: false
-  # Labels by which your Prometheus finds its monitors, such as {release: prometheus}.
+  # Labels that your Prometheus selects monitors by, such as {release: prometheus}.
   labels: {}
-  # How often, such as 15s; as your Prometheus does by default if empty.
+  # Scrape interval, such as 15s. Defaults to the interval of your Prometheus.
   interval: ""
 
-# Create a PrometheusRule with the alerts of alerts/ringkv.yaml. It needs the Prometheus operator, and a
-# Prometheus that reads the metrics of this operator and of the nodes.
+# Create a PrometheusRule from alerts/ringkv.yaml. Requires the Prometheus Operator, and a Prometheus
+# that scrapes the operator and the nodes.
 alerts:
   enabled: false
-  # Labels by which your Prometheus finds its rules, such as {release: prometheus}.
+  # Labels that your Prometheus selects rules by, such as {release: prometheus}.
   labels: {}
-  # Alerts that you do not want, such as [RingkvDiskSlow].
+  # Alerts to omit, such as [RingkvDiskSlow].
   disabled: []
-  # Hours after which a backup is too old to be the newest, and days after which one must have been
-  # read back. Raise them if spec.backup asks for fewer.
+  # Maximum age of the latest restorable point, in hours, and of the last verification, in days.
+  # Increase them if spec.backup takes or verifies backups less often.
   newestHours: 26
   verifiedDays: 9
 
-# Create a ConfigMap with the dashboard dashboards/ringkv.json, for the sidecar that Grafana's chart has.
+# Create a ConfigMap from dashboards/ringkv.json, for the dashboard sidecar of the Grafana chart.
 dashboard:
   enabled: false
-  # Labels by which the sidecar finds dashboards.
+  # Labels that the sidecar selects dashboards by.
   labels:
     grafana_dashboard: "1"
-  # Such as {grafana_folder: Databases}.
+  # Annotations for the ConfigMap, such as {grafana_folder: Databases}.
   annotations: {}
 
 # debug, info, warn or error
@@ -78,7 +78,7 @@ logLevel: info
 # json or text
 logFormat: json
 
-# Let everyone who may view, edit or administer a namespace do the same with its KVClusters.
+# Add the ringkv resources to the built-in view, edit and admin roles.
 aggregateRoles: true
 
 serviceAccount:
@@ -94,13 +94,13 @@ resources:
   limits:
     memory: 512Mi
 
-# Extra labels and annotations of the operator pods.
+# Additional labels and annotations for the operator pods.
 podLabels: {}
 podAnnotations: {}
 
-# Where the operator pods may run.
+# Scheduling constraints for the operator pods.
 nodeSelector: {}
 tolerations: []
-# By default, Kubernetes places the operator pods on different machines where it can.
+# By default, the operator pods prefer different Kubernetes nodes.
 affinity: {}
 priorityClassName: ""

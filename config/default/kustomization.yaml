@@ -1,10 +1,10 @@
-# The operator as plain manifests:
+# Installs the operator without Helm:
 #
 #   kubectl apply --server-side -k config/default
 #
 # To use another image, run `kustomize edit set image ringkv=registry.example.com/ringkv:v1` in this
-# folder. New KVClusters that do not name an image use it too. If you change the image in an overlay
-# instead, also set DEFAULT_IMAGE there.
+# directory. That image also becomes the default for new KVClusters. If you change the image in an
+# overlay instead, also set DEFAULT_IMAGE there.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: ringkv-system

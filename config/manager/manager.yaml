@@ -94,7 +94,7 @@ metadata:
   namespace: system
 spec:
   maxUnavailable: 1
-  # A manager that does not start must not keep its machine from being drained.
+  # An operator pod that fails to start must not block a node drain.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:

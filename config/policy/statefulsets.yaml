@@ -1,12 +1,12 @@
-# Keeps people and autoscalers from scaling or deleting the StatefulSet of a KVCluster by mistake:
-# that stops nodes before their data has moved. Labels, annotations and `kubectl rollout restart`
-# are let through, and so is everything when a namespace is being deleted.
+# Prevents users and autoscalers from scaling or deleting the StatefulSet of a KVCluster, which would
+# stop nodes before their data has moved. Changes to labels and annotations and `kubectl rollout restart`
+# are allowed, as is every operation in a namespace that is being deleted.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: ringkv-statefulsets
 spec:
-  # It guards against mistakes. A fault of the policy itself must not block anybody.
+  # The policy only guards against mistakes, so an error in the policy must not block requests.
   failurePolicy: Ignore
   matchConstraints:
     resourceRules:
@@ -15,7 +15,7 @@ spec:
         operations: [UPDATE, DELETE]
         resources: [statefulsets, statefulsets/scale]
   matchConditions:
-    # A Scale has no labels, but the selector of the pods.
+    # A Scale object has no labels, so match its pod selector instead.
     - name: of-a-kvcluster
       expression: >-
         request.?subResource.orValue('') == 'scale'
@@ -26,7 +26,7 @@ spec:
       expression: request.?subResource.orValue('') == 'scale'
     - name: byOperator
       expression: request.userInfo.username.endsWith(':ringkv-manager')
-    # The garbage collector and the controller that empties namespaces.
+    # The garbage collector and the namespace controller.
     - name: byKubernetes
       expression: request.userInfo.username == 'system:kube-controller-manager' || 'system:serviceaccounts:kube-system' in request.userInfo.?groups.orValue([])
     - name: inDeletedNamespace
@@ -35,9 +35,9 @@ spec:
       expression: "'kvcluster/' + oldObject.metadata.name + ' --namespace ' + oldObject.metadata.namespace"
   validations:
     - expression: request.operation != 'DELETE' || variables.byOperator || variables.byKubernetes || variables.inDeletedNamespace
-      messageExpression: "'this StatefulSet belongs to a KVCluster, and deleting it stops all nodes. To delete the cluster, run: kubectl delete ' + variables.kvcluster"
+      messageExpression: "'this StatefulSet is managed by a KVCluster, and deleting it would stop all nodes. To delete the cluster, run: kubectl delete ' + variables.kvcluster"
     - expression: "!variables.scales || variables.byOperator || object.spec.replicas == oldObject.spec.replicas"
-      messageExpression: "'this StatefulSet belongs to a KVCluster, which moves the data before nodes stop. To scale it, run: kubectl scale ' + variables.kvcluster + ' --replicas=' + string(object.spec.replicas)"
+      messageExpression: "'this StatefulSet is managed by a KVCluster, which must move data off a node before stopping it. To scale it, run: kubectl scale ' + variables.kvcluster + ' --replicas=' + string(object.spec.replicas)"
     - expression: >-
         request.operation == 'DELETE' || variables.scales || variables.byOperator ||
         (object.spec.replicas == oldObject.spec.replicas &&
@@ -46,4 +46,4 @@ spec:
         object.spec.?ordinals == oldObject.spec.?ordinals &&
         object.spec.template.metadata.labels == oldObject.spec.template.metadata.labels &&
         object.spec.template.spec == oldObject.spec.template.spec)
-      messageExpression: "'this StatefulSet belongs to a KVCluster, and the operator would undo the change. Change the KVCluster instead: kubectl edit ' + variables.kvcluster"
+      messageExpression: "'this StatefulSet is managed by a KVCluster, and the operator would revert the change. Edit the KVCluster instead: kubectl edit ' + variables.kvcluster"

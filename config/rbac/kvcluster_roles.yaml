@@ -1,4 +1,4 @@
-# Who may edit or view a namespace may do so with its KVClusters, KVUsers and KVBackups.
+# Adds KVClusters, KVUsers and KVBackups to the built-in edit and view roles.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -22,7 +22,7 @@ rules:
     resources: [kvclusters, kvclusters/status, kvclusters/scale, kvusers, kvusers/status, kvbackups, kvbackups/status]
     verbs: [get, list, watch]
 ---
-# Everybody may see whether the operator works: kubectl kv tells those who wait for it.
+# Lets all users read the operator's lease, so that kubectl kv can report when the operator is down.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

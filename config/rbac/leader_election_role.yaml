@@ -1,4 +1,4 @@
-# The lease that says which manager works.
+# Permissions for leader election among the operator pods.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -1,4 +1,4 @@
-# A backup every night, kept for two weeks, in an S3 bucket. The Secret shop-bucket has the keys
+# Nightly backups to an S3 bucket, kept for two weeks. The Secret shop-bucket must have the keys
 # AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
 apiVersion: ringkv.dev/v1alpha1
 kind: KVCluster
@@ -13,10 +13,10 @@ spec:
     keep:
       days: 14
       atLeast: 3
-    log: {} # recovery to a second
+    log: {} # archive the log, for point-in-time recovery
     verify: Weekly
 ---
-# One more backup, now.
+# An on-demand backup.
 apiVersion: ringkv.dev/v1alpha1
 kind: KVBackup
 metadata:

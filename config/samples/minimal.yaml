@@ -1,5 +1,5 @@
-# Three nodes, three copies of every key, and a password, which the operator puts into the Secret
-# demo-access. All that is not said has a default.
+# Three nodes with three replicas of every key. The operator generates a password and stores it in
+# the Secret demo-access. All other fields use their defaults.
 apiVersion: ringkv.dev/v1alpha1
 kind: KVCluster
 metadata:

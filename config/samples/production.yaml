@@ -1,10 +1,11 @@
-# Five nodes over three zones, with everything that one may want to say.
+# Six nodes in three zones, with the most common settings. Before you use it, add backups, TLS and
+# resources that fit your data: see docs/operate/production.md.
 apiVersion: ringkv.dev/v1alpha1
 kind: KVCluster
 metadata:
   name: orders
 spec:
-  nodes: 5
+  nodes: 6 # a multiple of the number of zones; five nodes in three zones hold no more than three
   replicationFactor: 3
   reads: Lease
   sync: Always
@@ -12,7 +13,7 @@ spec:
     operations: 100000
     bytes: 32Mi
   storage:
-    size: 2Gi
+    size: 3Gi # at least three times the data per node
     whenScaled: Delete
     whenDeleted: Retain
   failover:
@@ -25,7 +26,7 @@ spec:
       cpu: 100m
       memory: 128Mi
     limits:
-      memory: 1Gi
+      memory: 1Gi # data can use three quarters of this
   placement:
     topologySpreadConstraints:
       - maxSkew: 1

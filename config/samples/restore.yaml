@@ -1,11 +1,11 @@
-# A new cluster that begins with the newest backup in the place. Clients are served when all of it is
-# there. The number of nodes, copies and partitions may be another one than before.
+# A new cluster, restored from the latest backup in the location. It serves clients after all data is
+# loaded. The number of nodes, replicas and partitions can differ from the original.
 apiVersion: ringkv.dev/v1alpha1
 kind: KVCluster
 metadata:
   name: shop-b
 spec:
-  nodes: 5
+  nodes: 6
   access: {}
   restore:
     url: s3://acme-backups/shop

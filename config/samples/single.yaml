@@ -1,4 +1,4 @@
-# One node and one copy, for development: durable, and not available while its pod restarts.
+# A single node for development. Its data is durable, but unavailable while the pod restarts.
 apiVersion: ringkv.dev/v1alpha1
 kind: KVCluster
 metadata:

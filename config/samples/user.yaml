@@ -1,5 +1,5 @@
-# A user of the KVCluster demo for one application. The operator puts all that the application needs
-# to connect into the Secret checkout-kv.
+# An ACL user of the KVCluster demo, for one application. The operator stores the password and the
+# connection details in the Secret checkout-kv.
 apiVersion: ringkv.dev/v1alpha1
 kind: KVUser
 metadata:

@@ -1,5 +1,5 @@
-// Command bundle makes the bundle with which the Operator Lifecycle Manager installs the operator, from the
-// manifests in config and what the chart says of the project:
+// Command bundle generates the Operator Lifecycle Manager bundle from the manifests in config and the
+// chart's metadata:
 //
 //	go run ./hack/bundle [-version 0.1.0] [-image IMAGE] build/bundle
 package main
@@ -24,14 +24,14 @@ import (
 // object is a manifest, or a part of one.
 type object = map[string]any
 
-// chart is what the chart says of the project.
+// chart is the project metadata in Chart.yaml.
 type chart struct {
 	Version, Description, Home, Icon string
 	Keywords                         []string
 	Annotations                      map[string]string
 }
 
-// owned is a definition, as the chart's annotation for Artifact Hub has it.
+// owned is a CRD, as listed in the chart's Artifact Hub annotation.
 type owned struct {
 	Kind        string `json:"kind"`
 	Version     string `json:"version"`
@@ -40,18 +40,18 @@ type owned struct {
 	Description string `json:"description"`
 }
 
-// samples are the examples, a kind each: which document of which file.
+// samples locates one example of each kind, by file and YAML document.
 var samples = []struct {
 	file     string
 	document int
 }{{"config/samples/minimal.yaml", 0}, {"config/samples/user.yaml", 0}, {"config/samples/backup.yaml", 1}}
 
 func main() {
-	version := flag.String("version", "", "version of the operator (default: that of the chart)")
-	image := flag.String("image", "", "image of the operator (default: that of the chart, in this version)")
+	version := flag.String("version", "", "version of the operator (default: the chart's version)")
+	image := flag.String("image", "", "image of the operator (default: the chart's image, tagged with the version)")
 	flag.Parse()
 	if flag.NArg() != 1 {
-		fmt.Fprintln(os.Stderr, "bundle: name the folder to write, such as build/bundle")
+		fmt.Fprintln(os.Stderr, "bundle: specify the output directory, such as build/bundle")
 		os.Exit(2)
 	}
 	if err := write(flag.Arg(0), *version, *image); err != nil {
@@ -60,7 +60,7 @@ func main() {
 	}
 }
 
-// write makes the bundle anew.
+// write replaces the contents of dir with the bundle.
 func write(dir, version, image string) error {
 	about, err := read[chart]("charts/ringkv/Chart.yaml", 0)
 	values, valuesErr := read[struct{ Image struct{ Repository string } }]("charts/ringkv/values.yaml", 0)
@@ -81,7 +81,7 @@ func write(dir, version, image string) error {
 		"manifests/ringkv.clusterserviceversion.yaml": operator,
 		"metadata/annotations.yaml":                   object{"annotations": annotations},
 	}
-	// Who may edit a namespace may do so with its KVClusters; the third document is for the lease.
+	// The first two documents are the aggregated edit and view roles. The third is for the lease.
 	for i, name := range []string{"ringkv-edit", "ringkv-view"} {
 		if files["manifests/"+name+".clusterrole.yaml"], err = read[object]("config/rbac/kvcluster_roles.yaml", i); err != nil {
 			return err
@@ -89,7 +89,7 @@ func write(dir, version, image string) error {
 	}
 	definitions, err := filepath.Glob("config/crd/bases/*.yaml")
 	if err != nil || len(definitions) == 0 {
-		return fmt.Errorf("there are no definitions: run this in the root of the repository: %w", err)
+		return fmt.Errorf("no CRDs found: run this command in the root of the repository: %w", err)
 	}
 	for _, name := range definitions {
 		if files["manifests/"+filepath.Base(name)], err = read[object](name, 0); err != nil {
@@ -122,7 +122,7 @@ func read[T any](name string, document int) (out T, err error) {
 	}
 	documents := bytes.Split(b, []byte("\n---\n"))
 	if document >= len(documents) {
-		return out, fmt.Errorf("%s has %d documents, and not the one that is needed", name, len(documents))
+		return out, fmt.Errorf("%s has %d documents, expected at least %d", name, len(documents), document+1)
 	}
 	if err := yaml.Unmarshal(documents[document], &out); err != nil {
 		return out, fmt.Errorf("%s: %w", name, err)
@@ -130,7 +130,7 @@ func read[T any](name string, document int) (out T, err error) {
 	return out, nil
 }
 
-// annotations say where in the image of the bundle things are.
+// annotations describe the layout of the bundle image.
 var annotations = map[string]string{
 	"operators.operatorframework.io.bundle.mediatype.v1":       "registry+v1",
 	"operators.operatorframework.io.bundle.manifests.v1":       "manifests/",
@@ -148,7 +148,7 @@ func dockerfile() []byte {
 	return append(out, "COPY manifests /manifests/\nCOPY metadata /metadata/\n"...)
 }
 
-// clusterServiceVersion describes the operator, with how it runs and what it may do.
+// clusterServiceVersion describes the operator's deployment and permissions.
 func clusterServiceVersion(about chart, image string) (object, error) {
 	deployment, err := read[appsv1.Deployment]("config/manager/manager.yaml", 1)
 	role, roleErr := read[rbacv1.ClusterRole]("config/rbac/role.yaml", 0)
@@ -224,9 +224,10 @@ func clusterServiceVersion(about chart, image string) (object, error) {
 	}, nil
 }
 
-const description = `A distributed key-value store for Redis, HTTP and gRPC clients. A write is answered when it is on disk on most of its
-copies, so no crash loses it. ` + "`kubectl scale`" + ` moves the data while applications go on.
+const description = `ringkv is a Redis-compatible, Raft-replicated key-value store that also has HTTP and gRPC APIs.
+A write is acknowledged once a majority of replicas have it on disk, so it survives a crash.
+` + "`kubectl scale`" + ` adds or removes nodes and rebalances the data online.
 
-Create a KVCluster, and the operator makes the nodes, their certificates and a password in the Secret ` + "`NAME-access`" + `. KVUsers are
-users for single applications, and KVBackups are backups in an S3-compatible store.
+Create a KVCluster, and the operator provisions its nodes, their certificates and a password in the Secret ` + "`NAME-access`" + `.
+Use KVUser to give each application its own ACL user, and KVBackup to take backups to an S3-compatible object store.
 `

@@ -36,13 +36,13 @@ func TestAlertsFireWhenSomethingMustBeDone(t *testing.T) {
 		want        string // the summary; empty: it does not fire
 	}{
 		{"the operator says so", "RingkvUnavailable", "load 1m\n" + condition + `"Available"} 0x90`, 2 * time.Minute,
-			"KVCluster web/shop cannot serve all keys: bring its nodes back"},
+			"KVCluster web/shop has unavailable partitions: bring its nodes back up"},
 		{"an election", "RingkvUnavailable", "load 1m\n" + condition + `"Available"} 1 0 1x90`, 2 * time.Minute, ""},
 		{"it is stopped", "RingkvUnavailable", "load 1m\n" + condition + `"Available"} 0x90
   ringkv_kvcluster_nodes{kvcluster_namespace="web", kvcluster="shop"} 0x90`, 2 * time.Minute, ""},
 		{"all nodes say so, and no operator is there", "RingkvUnavailable", `load 1m
   ringkv_leaderless_partitions{namespace="web", pod="shop-0"} 3x90
-  ringkv_leaderless_partitions{namespace="web", pod="shop-1"} 3x90`, 2 * time.Minute, "KVCluster web/shop cannot serve all keys: bring its nodes back"},
+  ringkv_leaderless_partitions{namespace="web", pod="shop-1"} 3x90`, 2 * time.Minute, "KVCluster web/shop has unavailable partitions: bring its nodes back up"},
 		{"one node is cut off", "RingkvUnavailable", `load 1m
   ringkv_leaderless_partitions{namespace="web", pod="shop-0"} 3x90
   ringkv_leaderless_partitions{namespace="web", pod="shop-1"} 0x90`, 2 * time.Minute, ""},
@@ -50,80 +50,80 @@ func TestAlertsFireWhenSomethingMustBeDone(t *testing.T) {
   ringkv_nodes{job="ringkv", instance="a", namespace="web", pod="shop-0"} 2x10
   up{job="ringkv", instance="a", namespace="web", pod="shop-0"} 1x10 0x80
   up{job="ringkv", instance="b", namespace="web", pod="shop-1"} 0x90
-  up{job="other", instance="a"} 0x90`, 30 * time.Minute, "KVCluster web/shop cannot serve all keys: bring its nodes back"},
+  up{job="other", instance="a"} 0x90`, 30 * time.Minute, "KVCluster web/shop has unavailable partitions: bring its nodes back up"},
 		{"one of two is down", "RingkvUnavailable", `load 1m
   ringkv_nodes{job="ringkv", instance="a", namespace="web", pod="shop-0"} 2x10
   ringkv_nodes{job="ringkv", instance="b", namespace="web", pod="shop-1"} 2x90
   up{job="ringkv", instance="a", namespace="web", pod="shop-0"} 1x10 0x80
   up{job="ringkv", instance="b", namespace="web", pod="shop-1"} 1x90`, 30 * time.Minute, ""},
 		{"a full volume", "RingkvWritesRefused", `load 1m
-  ringkv_disk_full{namespace="web", pod="shop-0"} 1x90`, 3 * time.Minute, "KVCluster web/shop refuses writes: give it more memory or larger volumes"},
+  ringkv_disk_full{namespace="web", pod="shop-0"} 1x90`, 3 * time.Minute, "KVCluster web/shop is rejecting writes: add memory or expand its volumes"},
 		{"full memory", "RingkvWritesRefused", `load 1m
   ringkv_memory_used_bytes{namespace="web", pod="shop-0"} 100x90
-  ringkv_memory_limit_bytes{namespace="web", pod="shop-0"} 100x90`, 3 * time.Minute, "KVCluster web/shop refuses writes: give it more memory or larger volumes"},
+  ringkv_memory_limit_bytes{namespace="web", pod="shop-0"} 100x90`, 3 * time.Minute, "KVCluster web/shop is rejecting writes: add memory or expand its volumes"},
 		{"almost full memory", "RingkvWritesRefused", `load 1m
   ringkv_memory_used_bytes{namespace="web", pod="shop-0"} 99x90
   ringkv_memory_limit_bytes{namespace="web", pod="shop-0"} 100x90`, 3 * time.Minute, ""},
 		{"values that do not fit", "RingkvWritesRefused", `load 1m
   ringkv_resp_errors_total{namespace="web", pod="shop-0", error="OOM"} 0+5x90`, 10 * time.Minute,
-			"KVCluster web/shop refuses writes: give it more memory or larger volumes"},
+			"KVCluster web/shop is rejecting writes: add memory or expand its volumes"},
 		{"errors of clients", "RingkvWritesRefused", `load 1m
   ringkv_resp_errors_total{namespace="web", pod="shop-0", error="WRONGTYPE"} 0+5x90`, 10 * time.Minute, ""},
 		{"the operator says so", "RingkvDegraded", "load 1m\n" + condition + `"Degraded"} 1x90`, 6 * time.Minute,
-			"KVCluster web/shop has a problem that will not go away by itself"},
+			"KVCluster web/shop is degraded and needs attention"},
 		{"a copy is missing, and no operator is there", "RingkvDegraded", `load 1m
-  ringkv_underreplicated_partitions{namespace="web", pod="shop-0"} 0x20 4x90`, 30 * time.Minute, "KVCluster web/shop has a problem that will not go away by itself"},
+  ringkv_underreplicated_partitions{namespace="web", pod="shop-0"} 0x20 4x90`, 30 * time.Minute, "KVCluster web/shop is degraded and needs attention"},
 		{"a node restarts", "RingkvDegraded", `load 1m
   ringkv_underreplicated_partitions{namespace="web", pod="shop-0"} 4 4 4 0x90`, 6 * time.Minute, ""},
 		{"nine tenths", "RingkvMemoryFilling", `load 1m
   ringkv_memory_used_bytes{namespace="web", pod="shop-0"} 90x90
-  ringkv_memory_limit_bytes{namespace="web", pod="shop-0"} 100x90`, 20 * time.Minute, "A node of KVCluster web/shop has 90% of its memory in use: add nodes or memory"},
+  ringkv_memory_limit_bytes{namespace="web", pod="shop-0"} 100x90`, 20 * time.Minute, "A node of KVCluster web/shop has 90% of its data memory in use: add nodes or memory"},
 		{"no limit", "RingkvMemoryFilling", `load 1m
   ringkv_memory_used_bytes{namespace="web", pod="shop-0"} 90x90
   ringkv_memory_limit_bytes{namespace="web", pod="shop-0"} 0x90`, 20 * time.Minute, ""},
 		{"a tenth is left", "RingkvVolumeFilling", `load 1m
   ringkv_disk_free_bytes{namespace="web", pod="shop-0"} 10x90
-  ringkv_disk_total_bytes{namespace="web", pod="shop-0"} 100x90`, 20 * time.Minute, "A volume of KVCluster web/shop has only 10% left: raise storage.size"},
+  ringkv_disk_total_bytes{namespace="web", pod="shop-0"} 100x90`, 20 * time.Minute, "A volume of KVCluster web/shop has only 10% of its capacity left: increase storage.size"},
 		{"the next snapshot barely fits", "RingkvVolumeFilling", `load 1m
   ringkv_disk_data_bytes{namespace="web", pod="shop-0"} 36x90
   ringkv_disk_data_limit_bytes{namespace="web", pod="shop-0"} 40x90
   ringkv_disk_free_bytes{namespace="web", pod="shop-0"} 50x90
-  ringkv_disk_total_bytes{namespace="web", pod="shop-0"} 100x90`, 20 * time.Minute, "A volume of KVCluster web/shop has only 10% left: raise storage.size"},
+  ringkv_disk_total_bytes{namespace="web", pod="shop-0"} 100x90`, 20 * time.Minute, "A volume of KVCluster web/shop has only 10% of its capacity left: increase storage.size"},
 		{"a fifth is left", "RingkvVolumeFilling", `load 1m
   ringkv_disk_free_bytes{namespace="web", pod="shop-0"} 20x90
   ringkv_disk_total_bytes{namespace="web", pod="shop-0"} 100x90`, 20 * time.Minute, ""},
 		{"100 ms", "RingkvDiskSlow", `load 1m
   ringkv_log_syncs_total{namespace="web", pod="shop-0"} 0+10x90
-  ringkv_log_sync_seconds_total{namespace="web", pod="shop-0"} 0+1x90`, 30 * time.Minute, "A disk of KVCluster web/shop takes 100ms to store a write: look at the storage"},
+  ringkv_log_sync_seconds_total{namespace="web", pod="shop-0"} 0+1x90`, 30 * time.Minute, "A disk of KVCluster web/shop takes 100ms per fsync on average: check the storage"},
 		{"nobody writes", "RingkvDiskSlow", `load 1m
   ringkv_log_syncs_total{namespace="web", pod="shop-0"} 10x90
   ringkv_log_sync_seconds_total{namespace="web", pod="shop-0"} 9x90`, 30 * time.Minute, ""},
 		{"a day is left", "RingkvCertificateEnds", `load 1m
   ringkv_certificate_expiry_seconds{namespace="web", pod="shop-0", use="clients"} 86400x90`, 70 * time.Minute,
-			"The certificate for clients of KVCluster web/shop ends in 1d 0h 0m 0s: renew its Secret"},
+			"The certificate for clients of KVCluster web/shop expires in 1d 0h 0m 0s: renew its Secret"},
 		{"a month is left", "RingkvCertificateEnds", `load 1m
   ringkv_certificate_expiry_seconds{namespace="web", pod="shop-0", use="clients"} 2592000x90`, 70 * time.Minute, ""},
-		{"the operator says so", "RingkvNotBackedUp", "load 1m\n" + condition + `"BackedUp"} 0x90`, 20 * time.Minute, "KVCluster web/shop could not be restored as its spec.backup asks"},
+		{"the operator says so", "RingkvNotBackedUp", "load 1m\n" + condition + `"BackedUp"} 0x90`, 20 * time.Minute, "KVCluster web/shop has missing, outdated or damaged backups"},
 		{"the first one is made", "RingkvNotBackedUp", "load 1m\n" + condition + `"BackedUp"} 0x10 1x90`, 20 * time.Minute, ""},
 		{"27 hours", "RingkvBackupTooOld", `load 5m
-  ringkv_backup_restorable_timestamp_seconds{namespace="web", pod="shop-0"} 3600x400`, 28 * time.Hour, "What was written to KVCluster web/shop in the last 1d 3h 0m 0s is in no backup: make one"},
+  ringkv_backup_restorable_timestamp_seconds{namespace="web", pod="shop-0"} 3600x400`, 28 * time.Hour, "Writes to KVCluster web/shop in the last 1d 3h 0m 0s are not backed up: take a backup"},
 		{"another node looks after them now", "RingkvBackupTooOld", `load 5m
   ringkv_backup_restorable_timestamp_seconds{namespace="web", pod="shop-0"} 3600x400
   ringkv_backup_restorable_timestamp_seconds{namespace="web", pod="shop-1"} 90000x400`, 28 * time.Hour, ""},
 		{"no node has read the bucket", "RingkvBackupsUnreadable", `load 1m
   ringkv_backups_enabled{namespace="web", pod="shop-0"} 1x90`, 20 * time.Minute,
-			"KVCluster web/shop cannot read its backup location and makes no backups: check the bucket"},
+			"KVCluster web/shop cannot read its backup location and is not taking backups: check the bucket"},
 		{"another node has", "RingkvBackupsUnreadable", `load 1m
   ringkv_backups_enabled{namespace="web", pod="shop-0"} 1x90
   ringkv_backup_restorable_timestamp_seconds{namespace="web", pod="shop-1"} 0x90`, 20 * time.Minute, ""},
 		{"backups are off", "RingkvBackupsUnreadable", `load 1m
   ringkv_backups_enabled{namespace="web", pod="shop-0"} 0x90`, 20 * time.Minute, ""},
 		{"ten days", "RingkvBackupNotVerified", `load 5m
-  ringkv_backup_last_verified_timestamp_seconds{namespace="web", pod="shop-0"} 3600x3000`, 241 * time.Hour, "No backup of KVCluster web/shop was read back for 10d 0h 0m 0s: verify the newest"},
+  ringkv_backup_last_verified_timestamp_seconds{namespace="web", pod="shop-0"} 3600x3000`, 241 * time.Hour, "No backup of KVCluster web/shop has been verified for 10d 0h 0m 0s: verify the latest backup"},
 		{"none was, nor is to be", "RingkvBackupNotVerified", `load 5m
   ringkv_backup_last_verified_timestamp_seconds{namespace="web", pod="shop-0"} 0x3000`, 241 * time.Hour, ""},
 		{"nobody tells of conditions", "RingkvOperatorAway", `load 1m
-  ringkv_map_epoch{namespace="web", pod="shop-0", container="kvnode"} 1x90`, 20 * time.Minute, "Nobody looks after the KVClusters: start the operator, or have Prometheus read its metrics"},
+  ringkv_map_epoch{namespace="web", pod="shop-0", container="kvnode"} 1x90`, 20 * time.Minute, "The ringkv operator reports no metrics: check that it is running and that Prometheus scrapes it"},
 		{"a local cluster has none", "RingkvOperatorAway", `load 1m
   ringkv_map_epoch{namespace="web", pod="shop-0"} 1x90`, 20 * time.Minute, ""},
 	} {

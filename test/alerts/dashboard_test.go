@@ -57,7 +57,7 @@ func TestTheDashboardAsksForMetricsThatExist(t *testing.T) {
 	}
 }
 
-// TestTheDashboardNamesWhatIsWrong: who was woken up looks at its first row.
+// TestTheDashboardNamesWhatIsWrong: the first row names the firing alerts and the nodes that are down.
 func TestTheDashboardNamesWhatIsWrong(t *testing.T) {
 	const two = `load 1m
   ringkv_nodes{namespace="web", pod="shop-0"} 3x30
@@ -65,10 +65,10 @@ func TestTheDashboardNamesWhatIsWrong(t *testing.T) {
   ringkv_nodes{namespace="web", pod="other-0"} 1x30
 `
 	for _, c := range []struct{ name, title, series, want string }{
-		{"a node is down", "Nodes that do not answer", two + `ringkv_nodes{namespace="web", pod="shop-2"} 3x10`, "shop-2"},
-		{"all are there", "Nodes that do not answer", two + `ringkv_nodes{namespace="web", pod="shop-2"} 3x30`, "all answer"},
-		{"one was removed", "Nodes that do not answer", strings.ReplaceAll(two, " 3x30", " 3x10 2x20") + `ringkv_nodes{namespace="web", pod="shop-2"} 3x10`, "all answer"},
-		{"all are down", "Nodes that do not answer", "load 1m\n" + `ringkv_nodes{namespace="web", pod="shop-0"} 1x10`, "shop-0"},
+		{"a node is down", "Nodes down", two + `ringkv_nodes{namespace="web", pod="shop-2"} 3x10`, "shop-2"},
+		{"all are there", "Nodes down", two + `ringkv_nodes{namespace="web", pod="shop-2"} 3x30`, "none"},
+		{"one was removed", "Nodes down", strings.ReplaceAll(two, " 3x30", " 3x10 2x20") + `ringkv_nodes{namespace="web", pod="shop-2"} 3x10`, "none"},
+		{"all are down", "Nodes down", "load 1m\n" + `ringkv_nodes{namespace="web", pod="shop-0"} 1x10`, "shop-0"},
 		{"nothing fires", "Alerts", two + `ALERTS{alertname="RingkvDegraded", alertstate="pending", kvcluster_namespace="web", kvcluster="shop"} 1x30`, "none"},
 		{"the cluster's", "Alerts", two + `ALERTS{alertname="RingkvDegraded", alertstate="firing", kvcluster_namespace="web", kvcluster="shop"} 1x30
   ALERTS{alertname="RingkvDiskSlow", alertstate="firing", namespace="web", kvcluster="shop"} 1x30

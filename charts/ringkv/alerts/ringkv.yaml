@@ -1,12 +1,12 @@
-# Alerts for Prometheus. The chart makes a PrometheusRule of them (alerts.enabled); any other Prometheus can
-# load this file as it is. docs/operate/runbook.md has a section for each.
+# Prometheus alerting rules. The chart installs them as a PrometheusRule (alerts.enabled); any other Prometheus can
+# load this file directly. docs/operate/runbook.md has a section for each alert.
 #
-# What a node measures has the label pod; the name of its KVCluster is what stands before the last dash.
+# Node metrics have a pod label. The name of the KVCluster is the part of that label before the last dash.
 groups:
   - name: ringkv
     rules:
-      # Some keys can be neither read nor written. The second part is what the nodes say, for when the operator is away, too.
-      # Outside of Kubernetes nobody says anything once all nodes are down: that is the third.
+      # Some keys cannot be read or written. The first clause uses the operator's condition. The second uses node metrics, so it
+      # also works without the operator. The third covers a cluster outside Kubernetes whose nodes are all down.
       - alert: RingkvUnavailable
         expr: |-
           max by (kvcluster_namespace, kvcluster) (ringkv_kvcluster_condition{condition="Available"}) < 1
@@ -20,7 +20,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "KVCluster {{ $labels.kvcluster_namespace }}/{{ $labels.kvcluster }} cannot serve all keys: bring its nodes back"
+          summary: "KVCluster {{ $labels.kvcluster_namespace }}/{{ $labels.kvcluster }} has unavailable partitions: bring its nodes back up"
           description: "Run: kubectl kv doctor --namespace {{ $labels.kvcluster_namespace }} --cluster {{ $labels.kvcluster }}"
           runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvunavailable
       - alert: RingkvWritesRefused
@@ -34,7 +34,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} refuses writes: give it more memory or larger volumes"
+          summary: "KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} is rejecting writes: add memory or expand its volumes"
           description: "Run: kubectl kv doctor --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
           runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvwritesrefused
       - alert: RingkvDegraded
@@ -46,7 +46,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "KVCluster {{ $labels.kvcluster_namespace }}/{{ $labels.kvcluster }} has a problem that will not go away by itself"
+          summary: "KVCluster {{ $labels.kvcluster_namespace }}/{{ $labels.kvcluster }} is degraded and needs attention"
           description: "Run: kubectl kv doctor --namespace {{ $labels.kvcluster_namespace }} --cluster {{ $labels.kvcluster }}"
           runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvdegraded
       - alert: RingkvMemoryFilling
@@ -54,7 +54,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "A node of KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has {{ $value | humanizePercentage }} of its memory in use: add nodes or memory"
+          summary: "A node of KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has {{ $value | humanizePercentage }} of its data memory in use: add nodes or memory"
           description: "Run: kubectl kv doctor --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
           runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvmemoryfilling
       - alert: RingkvVolumeFilling
@@ -66,7 +66,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "A volume of KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has only {{ $value | humanizePercentage }} left: raise storage.size"
+          summary: "A volume of KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has only {{ $value | humanizePercentage }} of its capacity left: increase storage.size"
           description: "Run: kubectl kv doctor --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
           runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvvolumefilling
       - alert: RingkvDiskSlow
@@ -74,7 +74,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "A disk of KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} takes {{ $value | humanizeDuration }} to store a write: look at the storage"
+          summary: "A disk of KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} takes {{ $value | humanizeDuration }} per fsync on average: check the storage"
           description: "Run: kubectl kv top --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
           runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvdiskslow
       - alert: RingkvCertificateEnds
@@ -82,7 +82,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "The certificate for {{ $labels.use }} of KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} ends in {{ $value | humanizeDuration }}: renew its Secret"
+          summary: "The certificate for {{ $labels.use }} of KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} expires in {{ $value | humanizeDuration }}: renew its Secret"
           description: "Run: kubectl kv doctor --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
           runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvcertificateends
       - alert: RingkvNotBackedUp
@@ -92,19 +92,19 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "KVCluster {{ $labels.kvcluster_namespace }}/{{ $labels.kvcluster }} could not be restored as its spec.backup asks"
+          summary: "KVCluster {{ $labels.kvcluster_namespace }}/{{ $labels.kvcluster }} has missing, outdated or damaged backups"
           description: "Run: kubectl kv backup ls --namespace {{ $labels.kvcluster_namespace }} --cluster {{ $labels.kvcluster }}"
           runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvnotbackedup
-      # The chart puts its values newestHours for 26, and verifiedDays for the 9 below.
+      # The chart replaces the 26 here with alerts.newestHours, and the 9 in RingkvBackupNotVerified with alerts.verifiedDays.
       - alert: RingkvBackupTooOld
         expr: time() - max by (namespace, kvcluster) (label_replace(ringkv_backup_restorable_timestamp_seconds, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) > 26 * 3600
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "What was written to KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} in the last {{ $value | humanizeDuration }} is in no backup: make one"
+          summary: "Writes to KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} in the last {{ $value | humanizeDuration }} are not backed up: take a backup"
           description: "Run: kubectl kv backup now --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
           runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvbackuptooold
-      # Without a restorable time RingkvBackupTooOld has nothing to compare, and stays silent.
+      # RingkvBackupTooOld cannot fire if no node reports a restorable time, so this alert covers that case.
       - alert: RingkvBackupsUnreadable
         expr: |-
           max by (namespace, kvcluster) (label_replace(ringkv_backups_enabled, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) == 1
@@ -112,7 +112,7 @@ groups:
         for: 15m
         labels: {severity: critical}
         annotations:
-          summary: "KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} cannot read its backup location and makes no backups: check the bucket"
+          summary: "KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} cannot read its backup location and is not taking backups: check the bucket"
           description: "Run: kubectl kv backup ls --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
           runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvbackupsunreadable
       - alert: RingkvBackupNotVerified
@@ -120,15 +120,15 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "No backup of KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} was read back for {{ $value | humanizeDuration }}: verify the newest"
+          summary: "No backup of KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has been verified for {{ $value | humanizeDuration }}: verify the latest backup"
           description: "Run: kubectl kv backup verify --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
           runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvbackupnotverified
-      # Nodes are there, and no operator tells of their KVClusters.
+      # Nodes are running, but the operator reports no metrics for them.
       - alert: RingkvOperatorAway
         expr: count(ringkv_map_epoch{container!=""}) > 0 unless on () count(ringkv_kvcluster_condition)
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Nobody looks after the KVClusters: start the operator, or have Prometheus read its metrics"
+          summary: "The ringkv operator reports no metrics: check that it is running and that Prometheus scrapes it"
           description: "Run: kubectl get pods --all-namespaces --selector app.kubernetes.io/name=ringkv,app.kubernetes.io/component=manager"
           runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvoperatoraway

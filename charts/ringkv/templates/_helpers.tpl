@@ -28,7 +28,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- with .Values.image.digest }}@{{ . }}{{ end -}}
 {{- end -}}
 
-{{- /* Resources of the operator's role that belong to no namespace. */ -}}
+{{- /* The cluster-scoped resources in the operator's role. */ -}}
 {{- define "ringkv.clusterScoped" -}}
 nodes storageclasses customresourcedefinitions
 {{- end -}}

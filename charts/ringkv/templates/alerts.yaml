@@ -1,5 +1,5 @@
 {{- if .Values.alerts.enabled }}
-{{- /* The rules are alerts/ringkv.yaml, which any Prometheus can read; here they get the limits of the values. */ -}}
+{{- /* The rules are in alerts/ringkv.yaml. This template substitutes the thresholds from the values. */ -}}
 {{- $newest := printf "%d * 3600" (int .Values.alerts.newestHours) }}
 {{- $verified := printf "%d * 86400" (int .Values.alerts.verifiedDays) }}
 {{- $file := .Files.Get "alerts/ringkv.yaml" | replace "26 * 3600" $newest | replace "9 * 86400" $verified | fromYaml }}

@@ -22,10 +22,10 @@ spec:
       scheme: https
       bearerTokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
       tlsConfig:
-        insecureSkipVerify: true # the operator makes its certificate itself
+        insecureSkipVerify: true # the operator uses a self-signed certificate
       {{- end }}
 ---
-# The nodes of all KVClusters.
+# Scrapes the nodes of all KVClusters.
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:

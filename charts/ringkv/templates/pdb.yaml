@@ -8,7 +8,7 @@ metadata:
     {{- include "ringkv.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
-  # A manager that does not start must not keep its machine from being drained.
+  # An operator pod that fails to start must not block a node drain.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:

@@ -1,5 +1,5 @@
 {{- if and .Values.admissionPolicy (.Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy") }}
-{{- /* The rules are files/policy.yaml; here they get the operator's account and its namespaces. */ -}}
+{{- /* The rules are in files/policy.yaml. This template adds the operator's ServiceAccount and namespaces. */ -}}
 {{- $name := printf "%s-statefulsets" (include "ringkv.fullname" .) }}
 {{- $spec := (.Files.Get "files/policy.yaml" | fromYaml).spec }}
 {{- range $spec.variables }}

@@ -1,5 +1,5 @@
 {{- /*
-The rules are files/role.yaml, which `make generate` makes from the markers in the operator's code.
+The rules are in files/role.yaml, which `make generate` generates from the markers in the operator's code.
 */ -}}
 {{- $role := .Files.Get "files/role.yaml" | fromYaml -}}
 {{- $clusterScoped := splitList " " (include "ringkv.clusterScoped" .) -}}
@@ -68,7 +68,7 @@ subjects:
     namespace: {{ $.Release.Namespace }}
 {{- end }}
 ---
-# The lease that says which manager works.
+# Permissions for leader election among the operator pods.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -104,7 +104,7 @@ subjects:
     name: {{ include "ringkv.serviceAccountName" . }}
     namespace: {{ .Release.Namespace }}
 ---
-# Everybody may see whether the operator works: kubectl kv tells those who wait for it.
+# Lets all users read the operator's lease, so that kubectl kv can report when the operator is down.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -162,7 +162,7 @@ rules:
 {{- end }}
 {{- if .Values.metrics.secure }}
 ---
-# To ask Kubernetes who wants the metrics, and whether he may have them.
+# Lets the operator authenticate and authorize requests for its metrics.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -1,4 +1,4 @@
-# Where the operator's metrics are. Nothing else of it is for others.
+# Exposes the operator's metrics, and nothing else.
 apiVersion: v1
 kind: Service
 metadata:
