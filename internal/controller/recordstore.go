@@ -98,7 +98,7 @@ func (s *recordStore) read(ctx context.Context) (*coordinator.Record, error) {
 	if apierrors.IsNotFound(err) {
 		s.uid, s.owned = "", false
 		if s.clusterID != "" {
-			return nil, fmt.Errorf("ConfigMap %s, the record of cluster %s, is gone: restore it (see https://github.com/ringkv/ringkv/blob/main/docs/operate/recover.md#the-record-is-gone), nothing is started anew on volumes that may hold data", s.key.Name, s.clusterID)
+			return nil, fmt.Errorf("ConfigMap %s, the record of cluster %s, is gone: restore it (see https://github.com/ringkv/ringkv/blob/main/docs/operate/recover.md#the-cluster-record-is-missing), nothing is started anew on volumes that may hold data", s.key.Name, s.clusterID)
 		}
 		return &coordinator.Record{}, nil
 	}
