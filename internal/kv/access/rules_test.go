@@ -143,22 +143,14 @@ func TestPatternsMatchAsInRedis(t *testing.T) {
 	}
 }
 
-// Whoever chooses keys must not be able to keep a node busy with the patterns of his user.
-func TestNoKeyTakesLong(t *testing.T) {
+// A client that chooses key names must not be able to keep a node busy matching them against its user's patterns.
+func TestMatchingAKeyTakesABoundedNumberOfSteps(t *testing.T) {
 	key := []byte(strings.Repeat("a", 64<<10))
-	for _, text := range []string{
-		strings.Repeat("*a", 511) + "*b", "*" + strings.Repeat("a", 1022) + "b", "*[" + strings.Repeat("b", 1000) + "]*c", strings.Repeat("*?", 511) + "b",
-	} {
-		p := newPattern(text, reads)
-		best := time.Hour
-		for range 50 { // the machine may have other things to do
-			began := time.Now()
-			require.False(t, p.matches(key))
-			if best = min(best, time.Since(began)); best < time.Millisecond {
-				break
-			}
-		}
-		require.Less(t, best, time.Millisecond, "%.20s", text)
+	for _, text := range []string{"*" + strings.Repeat("a", 100) + "b", "*" + strings.Repeat("?", 100) + "b", "*[" + strings.Repeat("b", 100) + "]"} {
+		p, long := newPattern(text, reads), append(key[:len(key):len(key)], 'b')
+		require.True(t, p.matches(long[len(long)-200:]), "%.20s", text)
+		require.True(t, command.GlobMatch([]byte(text), long), "%.20s", text)
+		require.False(t, p.matches(long), "the search gives up before it reaches the match: %.20s", text)
 	}
 	p := newPattern("*:user:*", reads)
 	require.True(t, p.matches(append(key, ":user:1"...)), "an ordinary pattern finds its place in a long name")
