@@ -51,20 +51,31 @@ type Volume struct {
 	since         int64 // start of this period
 }
 
-// Plan returns the limits of the volume, and whether the log should give up the segments that it only retains.
-// largest is the data of the node's largest replica.
-func (v *Volume) Plan(now int64, f Files, largest int64) (d Disk, trim bool) {
+// Plan is the use of a volume until the next measurement.
+type Plan struct {
+	Disk
+	// Room is how much the log may grow before it takes space that a snapshot needs. It can be negative.
+	Room int64
+	// Trim is set if the log should give up the segments that it only retains.
+	Trim bool
+}
+
+// SnapshotRoom returns the space for a new snapshot if the log gives up all but its needed segments and the next one.
+func (f Files) SnapshotRoom() int64 { return f.Capacity - f.Snapshots - f.Log - f.Segment }
+
+// Plan returns the limits of the volume. largest is the data of the node's largest replica.
+func (v *Volume) Plan(now int64, f Files, largest int64) Plan {
 	if now-v.since >= capacityMemory/2 {
 		v.highest, v.next, v.since = v.next, 0, now
 	}
 	v.highest, v.next = max(v.highest, f.Capacity), max(v.next, f.Capacity)
 	usable := v.highest - f.Ballast - spareSegments*f.Segment
-	d = Disk{Known: true, DataLimit: coarse(usable - minLogSegments*f.Segment - v.highest/minLogShare)}
+	d := Disk{Known: true, DataLimit: coarse(usable - minLogSegments*f.Segment - v.highest/minLogShare)}
 	room := usable - f.Snapshots - largest - f.Log
 	if d.Tight = f.Full || room < f.Log; d.Tight && !f.Full {
 		d.LogRoom = max(room, 0)
 	}
-	return d, room-f.Retained < f.Segment
+	return Plan{Disk: d, Room: room, Trim: room-f.Retained < f.Segment}
 }
 
 // coarse keeps ten significant bits, so that small changes of a shared volume cause no report.

@@ -136,9 +136,9 @@ func TestPinnedGarbageSlowsWritesDownWithinItsAllowance(t *testing.T) {
 func TestAVolumeOfThreeTimesTheDataIsEnough(t *testing.T) {
 	const volume = 957 * mib // what ext4 leaves of 1 GiB
 	var v Volume
-	d, trim := v.Plan(0, Files{Capacity: volume, Snapshots: 342 * mib, Log: 30 * mib, Segment: 30 * mib, Ballast: 31 * mib}, 342*mib)
+	d := v.Plan(0, Files{Capacity: volume, Snapshots: 342 * mib, Log: 30 * mib, Segment: 30 * mib, Ballast: 31 * mib}, 342*mib)
 	require.Greater(t, d.DataLimit, int64(2*342*mib))
-	require.False(t, d.Tight || trim)
+	require.False(t, d.Tight || d.Trim)
 }
 
 func TestReportsSurviveEncodingAndDamage(t *testing.T) {

@@ -22,6 +22,7 @@ const reportID = 0
 // writes just before the leader proposes them. Package capacity makes the decisions.
 type admission struct {
 	ledger *capacity.Ledger
+	volume *volume
 	clock  replica.Clock
 	// broadcast sends a reply to every peer, and hasPeers tells whether there is one.
 	broadcast func(*transport.ForwardReply)
@@ -39,7 +40,7 @@ func newAdmission(n *Node) *admission {
 	return &admission{
 		ledger: capacity.New(n.opts.Name, int64(n.opts.MemoryLimit)), clock: n.clock, hasPeers: n.HasPeers, afterFunc: n.afterFunc,
 		wake:      func(r *replica.Replica) { n.shardOf(r.Partition()).Wake(r) },
-		broadcast: n.replyToAll,
+		broadcast: n.replyToAll, volume: &n.volume,
 	}
 }
 
@@ -85,6 +86,18 @@ func (a *admission) MayApply(r *replica.Replica) bool {
 	return may
 }
 
+// ReserveLog implements replica.Gate.
+func (a *admission) ReserveLog(bytes int64) bool {
+	if a.volume.logLimitReached() {
+		return false
+	}
+	a.volume.reserved.Add(bytes)
+	return true
+}
+
+// ReleaseLog implements replica.Gate.
+func (a *admission) ReleaseLog(bytes int64) { a.volume.reserved.Add(-bytes) }
+
 // Fits implements replica.Gate.
 func (a *admission) Fits(bytes int64) bool {
 	u := a.ledger.Usage()
@@ -125,7 +138,8 @@ func (a *admission) Admit(r *replica.Replica, writes []*replica.Request) (result
 			result.Bytes += d.Carried + d.Growth
 		}
 	}
-	if result.Bytes == 0 || a.ledger.TryReserve(partition, result.Bytes) {
+	mayAppend := !a.volume.logLimitReached()
+	if mayAppend && (result.Bytes == 0 || a.ledger.TryReserve(partition, result.Bytes)) {
 		result.Admitted = writes
 		return result
 	}
@@ -135,7 +149,9 @@ func (a *admission) Admit(r *replica.Replica, writes []*replica.Request) (result
 		c.Delay.Begin(now, wall, c.Deadline)
 		// The coordinator of a transaction has waited for room already, and holds locks.
 		decides := c.Call.Spec.Step == command.StepDecide || c.Call.Spec.Step == command.StepCommit
-		if len(result.Waiting) > 0 && !isErrand(c) {
+		// Deletes take log space too, so they also wait for the snapshot. They are admitted when they are overdue.
+		needsSnapshot := !mayAppend && !decides && !c.Delay.Urgency(now).Overdue
+		if (len(result.Waiting) > 0 || needsSnapshot) && !isErrand(c) {
 			result.Waiting = append(result.Waiting, c)
 			continue
 		}

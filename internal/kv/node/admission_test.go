@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -190,14 +191,58 @@ func TestDeletingWhatTheRefusalAsksForFreesTheVolumesOfFollowers(t *testing.T) {
 	}, patience, 10*time.Millisecond)
 	mebibytes, _ := strconv.Atoi(asked[2])
 	require.Empty(t, s.pipeline(mebibytes*16, func(i int) []string { return []string{"DEL", strconv.Itoa(i)} }))
-	// Sustained overwrites are not covered: they can grow a follower's log past the room that its snapshot needs,
-	// and volume.check then never asks for that snapshot.
-	var reply string
-	require.Eventually(t, func() bool { // on a busy machine, a snapshot can take longer than a write waits for it
-		reply = s.do("SET", "0", value)
-		return !strings.Contains(reply, "until a snapshot is written: try again")
-	}, patience, time.Millisecond)
-	require.Equal(t, "+OK\r\n", reply)
+	for range 24 * 16 { // the size of the volumes
+		s.setDespiteSnapshots("0", value)
+	}
+}
+
+// setDespiteSnapshots writes a key. On a busy machine a snapshot can take longer than a write waits for it, so it retries.
+func (s *seat) setDespiteSnapshots(key, value string) {
+	for deadline := time.Now().Add(patience); ; {
+		reply := s.do("SET", key, value)
+		if !strings.Contains(reply, "until a snapshot is written: try again") || time.Now().After(deadline) {
+			require.Equal(s.t, "+OK\r\n", reply)
+			return
+		}
+	}
+}
+
+// No leader admits the entries that a follower missed: only the follower can keep them from filling its volume.
+func TestAFollowerWithASmallVolumeCatchesUpFromALongLog(t *testing.T) {
+	t.Parallel()
+	var seats []*seat
+	for i := range 3 {
+		s := seatOn(t, fmt.Sprintf("/n%d", i+1))
+		s.fs = crashfs.New()
+		seats = append(seats, s)
+	}
+	seats[2].fs.(*crashfs.FS).SetSize(24 * mib)
+	for _, s := range seats {
+		s.start()
+	}
+	publish(t, testMap(seats, 1, 3), seats...)
+	waitReady(t, seats...)
+	s, small, value := seats[0], seats[2], strings.Repeat("v", 64<<10)
+	for key := range 6 * 16 {
+		s.setDespiteSnapshots(strconv.Itoa(key), value)
+	}
+	small.stopNoticed(seats[:2]...)
+	require.Eventually(t, func() bool {
+		return !slices.ContainsFunc(seats[:2], func(s *seat) bool {
+			v := s.node.admission.ledger.Check(s.node.clock.Monotonic(), capacity.Demand{Growth: 12 * mib}, capacity.Urgency{})
+			return v.Outcome != capacity.Admit
+		})
+	}, patience, 10*time.Millisecond, "its last report has expired")
+	for range 30 * 16 {
+		s.setDespiteSnapshots("0", value)
+	}
+
+	small.start()
+	seats[1].stopNoticed(s) // now every write needs the small node
+	require.Eventually(t, func() bool { return s.do("SET", "0", "caught up") == "+OK\r\n" }, patience, 10*time.Millisecond)
+	for range 8 * 16 {
+		s.setDespiteSnapshots("0", value)
+	}
 }
 
 func TestAFollowerWithoutMemoryForTwoStatesCatchesUpFromASnapshot(t *testing.T) {

@@ -98,7 +98,7 @@ func (n *Node) freeLog() (isLong bool) {
 
 // freeDisk asks for the snapshots that make room on a volume that is filling up, and tells whether it is.
 func (n *Node) freeDisk(now int64) (tight bool) {
-	tight, partitions := n.volume.check(now)
+	tight, partitions := n.volume.check(now, n.compacting.Load())
 	for _, p := range partitions {
 		if r := n.replica(p); r != nil {
 			n.shardOf(p).post(event{r: r, fn: r.Compact})

@@ -110,11 +110,13 @@ func (n *Node) open() error {
 	if m != nil {
 		n.expectUsers(m)
 	}
-	log, found, err := wal.Open(n.logOptions(m))
+	options := n.logOptions(m)
+	log, found, err := wal.Open(options)
 	if err != nil {
 		return fmt.Errorf("open the log: %w", err)
 	}
-	n.log, n.volume = log, volume{log: log, ledger: n.admission.ledger}
+	n.log = log
+	n.volume.open(n.clock.Monotonic(), log, n.admission.ledger, options.SegmentBytes)
 	var member membership
 	if found.Meta != nil {
 		if err := json.Unmarshal(found.Meta, &member); err != nil {

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"sync/atomic"
+
 	"github.com/ringkv/ringkv/internal/kv/capacity"
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 	"github.com/ringkv/ringkv/internal/kv/wal"
@@ -22,35 +24,56 @@ func segmentBytes(fs vfs.FS, dir string) int64 {
 	return min(max(int64(u.Total/segmentShare)&^(minSegmentBytes-1), minSegmentBytes), maxSegmentBytes)
 }
 
-// volume watches the node's disk. It tells the ledger what fits, and picks the snapshots that free space.
+// volume watches the node's disk. It tells the ledger what fits, limits the log, and picks the snapshots that free space.
 type volume struct {
 	log     *wal.Log
 	ledger  *capacity.Ledger
 	planner capacity.Volume
+	limit   capacity.LogLimit
+	// reserved is the size of the entries that followers have accepted and not yet given to the log.
+	reserved atomic.Int64
 }
 
+// open starts watching the log's volume. Until the first check, the log may grow by one segment.
+func (v *volume) open(now int64, log *wal.Log, ledger *capacity.Ledger, segment int64) {
+	v.log, v.ledger = log, ledger
+	v.limit.Update(now, capacity.LogState{Segment: segment, Fits: true})
+}
+
+// logLimitReached reports whether appends must wait for a snapshot. Any goroutine may call it.
+func (v *volume) logLimitReached() bool { return v.limit.Reached(v.log.Appended() + v.reserved.Load()) }
+
 // check measures the volume. If space is tight it returns the partitions whose next snapshot frees some, best first.
-func (v *volume) check(now int64) (tight bool, compact []uint32) {
+func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint32) {
 	s, err := v.log.Space()
 	if err != nil || s.Total == 0 {
 		// The log reports the error, and notices by itself when it has no room.
 		v.ledger.SetDisk(capacity.Disk{Tight: v.log.Full()})
+		v.limit.Update(now, capacity.LogState{})
 		return v.log.Full(), nil
 	}
-	replicas, largest := v.ledger.Replicas(), int64(0)
+	oldest, _, holds := v.log.Holding()
+	replicas, largest, next := v.ledger.Replicas(), int64(0), int64(0) // next is the snapshot that frees the oldest segment
 	for _, r := range replicas {
-		largest = max(largest, r.Data)
+		if largest = max(largest, r.Data); holds && r.Partition == oldest {
+			next = r.Data
+		}
 	}
-	disk, trim := v.planner.Plan(now, capacity.Files{
+	files := capacity.Files{
 		Capacity: s.Free + s.Own, Snapshots: s.Snapshots, Log: s.Needed, Retained: s.Retained,
 		Segment: s.Segment, Ballast: s.Ballast, Full: v.log.Full(),
-	}, largest)
-	v.ledger.SetDisk(disk)
-	v.log.Trim(trim)
-	if !disk.Tight {
+	}
+	plan, slack := v.planner.Plan(now, files, largest), files.SnapshotRoom()-next
+	v.ledger.SetDisk(plan.Disk)
+	v.log.Trim(plan.Trim)
+	v.log.LendReserve(holds && slack > 0 && slack < s.Ballast+s.Segment)
+	v.limit.Update(now, capacity.LogState{
+		Written: s.Written, Appended: v.log.Appended(), Room: plan.Room, Segment: s.Segment,
+		Truncatable: holds, Fits: slack > 0, Snapshotting: snapshotting,
+	})
+	if !plan.Tight && !v.logLimitReached() {
 		return false, nil
 	}
-	oldest, _, holds := v.log.Holding()
 	shrunk, most := uint32(0), s.Segment/4
 	found := false
 	for _, r := range replicas {

@@ -88,6 +88,9 @@ func (r *Replica) Step(from cluster.NodeID, m Message) {
 			r.refuse(err)
 			return
 		}
+		if !r.room.acceptEntries(raftMsg.GetEntries()) {
+			return
+		}
 		if n := len(raftMsg.GetEntries()); n > 0 {
 			r.mayCut(raftMsg.GetIndex() + uint64(n))
 		}
@@ -176,6 +179,7 @@ const maxApplied = 64 << 10
 // library wants written and sent. If there is a lot to apply it does a part of it, and
 // asks to be called again.
 func (r *Replica) Flush() {
+	r.room.releaseEntries()
 	if !r.running() {
 		r.refuseQueued()
 		return

@@ -18,6 +18,9 @@ type Gate interface {
 	Account(size capacity.Replica, garbage capacity.Garbage) capacity.Pressure
 	// MayApply tells whether a follower may apply entries now. If not, the gate wakes the replica later.
 	MayApply(r *Replica) bool
+	// ReserveLog tells whether the log has room for a leader's entries of that size, and counts them until ReleaseLog.
+	ReserveLog(bytes int64) bool
+	ReleaseLog(bytes int64)
 	// Fits tells whether the node has memory for another copy of so much data. Any goroutine may call it.
 	Fits(bytes int64) bool
 }
@@ -41,12 +44,38 @@ type room struct {
 	// postponed are the library's requests to apply entries, which wait for memory. The library stops handing out
 	// more after maxApplied bytes.
 	postponed []*raftpb.Message
+	accepted  int64       // bytes of a leader's entries that were stepped in this round
 	loading   atomic.Bool // see reload.go
 }
 
 type reservation struct {
 	sequence uint64
 	bytes    int64
+}
+
+// acceptEntries tells whether the log has room for a leader's entries. If not, the follower drops the message as the network
+// might: the leader resends the entries, and its heartbeats still advance the commit index.
+func (m *room) acceptEntries(entries []*raftpb.Entry) bool {
+	if m.gate == nil || len(entries) == 0 {
+		return true
+	}
+	bytes := int64(0)
+	for _, e := range entries {
+		bytes += int64(len(e.GetData()))
+	}
+	if !m.gate.ReserveLog(bytes) {
+		return false
+	}
+	m.accepted += bytes
+	return true
+}
+
+// releaseEntries ends the reservations of acceptEntries. The log counts the entries itself from the end of this round.
+func (m *room) releaseEntries() {
+	if m.accepted > 0 {
+		m.gate.ReleaseLog(m.accepted)
+		m.accepted = 0
+	}
 }
 
 func (q *queue) hasWrites() bool {

@@ -12,10 +12,12 @@ import (
 )
 
 // tightGate admits all writes on a node that has no memory to spare.
-type tightGate struct{ pinned bool }
+type tightGate struct{ pinned, logFull bool }
 
 func (*tightGate) Admit(_ *Replica, writes []*Request) Admission { return Admission{Admitted: writes} }
 func (g *tightGate) MayApply(*Replica) bool                      { return !g.pinned }
+func (g *tightGate) ReleaseLog(int64)                            {}
+func (g *tightGate) ReserveLog(int64) bool                       { return !g.logFull }
 func (*tightGate) Fits(int64) bool                               { return false }
 func (*tightGate) Account(capacity.Replica, capacity.Garbage) capacity.Pressure {
 	return capacity.Pressure{}
@@ -34,6 +36,20 @@ func TestAFollowerConfirmsEntriesThatItCannotApplyYet(t *testing.T) {
 	gate.pinned = false
 	s.round()
 	require.Equal(t, "$2\r\nab\r\n", s.read(1000, "GET", "k"))
+}
+
+func TestAFollowerDropsEntriesWhileItsLogIsAtTheLimit(t *testing.T) {
+	s, gate := newStand(t), &tightGate{logFull: true}
+	s.r.room.gate = gate
+	before := s.r.log.LastIndex()
+	s.step(2, entriesOf(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "a")))
+	s.sync()
+	require.Empty(t, s.take(raftpb.MsgAppResp))
+	require.Equal(t, before, s.r.log.LastIndex())
+	gate.logFull = false
+	s.step(2, entriesOf(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "a")))
+	s.sync()
+	require.Equal(t, "$1\r\na\r\n", s.read(1000, "GET", "k"))
 }
 
 // slowHost runs background work only when the test says so.

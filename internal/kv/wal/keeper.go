@@ -31,6 +31,7 @@ type keeper struct {
 
 	full    atomic.Bool
 	trim    atomic.Bool // see Log.Trim
+	lent    atomic.Bool // see Log.LendReserve
 	ballast bool        // the ballast is in place
 	usage   atomic.Pointer[vfs.Usage]
 	stuck   bool // deleting failed; what else could be deleted stays
@@ -301,7 +302,7 @@ func (k *keeper) makeFile(name string, bytes int64) (vfs.File, error) {
 // any more for certain when retire returns.
 func (k *keeper) retire(s *segment, unread bool) error {
 	name := path.Join(k.opts.Dir, segmentName(s.number))
-	if !unread || k.spare != "" || k.full.Load() {
+	if !unread || k.spare != "" || k.full.Load() || k.lent.Load() {
 		return errors.Join(k.opts.FS.Remove(name), k.opts.FS.SyncDir(k.opts.Dir))
 	}
 	spare := path.Join(k.opts.Dir, spareName)
@@ -365,22 +366,22 @@ func (k *keeper) removeSegments() {
 			oldest = min(oldest, uint64(s))
 		}
 	}
-	sealed := k.segments.bytes() - list[len(list)-1].bytes
+	sealed := k.segments.bytes() - list[len(list)-1].size()
 	unneeded := int64(0)
 	for _, s := range list {
 		if s.number < oldest {
-			unneeded += s.bytes
+			unneeded += s.size()
 		}
 	}
 	for _, s := range list {
 		if s.number >= oldest || k.stuck {
 			return
 		}
-		sealed -= s.bytes
+		sealed -= s.size()
 		if sealed < k.opts.RetainBytes && !k.isShort() || k.keepsForArchive(s.number, unneeded) {
 			return
 		}
-		unneeded -= s.bytes
+		unneeded -= s.size()
 		for _, g := range k.allGroups() {
 			g.release(uint32(s.number))
 		}

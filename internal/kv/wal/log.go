@@ -25,6 +25,9 @@ type Log struct {
 	queue   []queued // appended and not yet taken by the writer
 	closed  bool     // no more is taken
 
+	// appended and written count the payload records that were given to Append, and that the writer has put in a segment.
+	appended, written atomic.Int64
+
 	wake    chan struct{} // something is in the queue
 	quit    chan struct{} // closed by Close
 	stopped chan struct{} // closed when the writer is gone
@@ -108,6 +111,7 @@ func (l *Log) Append(ws ...*Write) {
 	for _, w := range ws {
 		if q, ok := l.admit(w); ok {
 			l.queue = append(l.queue, q)
+			l.appended.Add(writeBytes(w))
 		}
 	}
 	l.queueMu.Unlock()

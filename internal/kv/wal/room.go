@@ -17,7 +17,12 @@ type Space struct {
 	Needed, Retained int64
 	// Segment and Ballast are Options.SegmentBytes and Options.ReserveBytes.
 	Segment, Ballast int64
+	// Written is the value of Log.Appended up to which the segments above contain the log.
+	Written int64
 }
+
+// Appended returns the number of bytes appended since the log was opened, including those that are still queued.
+func (l *Log) Appended() int64 { return l.appended.Load() }
 
 // Space measures the volume now.
 func (l *Log) Space() (Space, error) {
@@ -26,6 +31,7 @@ func (l *Log) Space() (Space, error) {
 		return Space{}, fmt.Errorf("measure the volume: %w", err)
 	}
 	s := Space{Free: int64(u.Free), Total: int64(u.Total), Segment: l.opts.SegmentBytes, Ballast: l.opts.ReserveBytes}
+	s.Written = l.written.Load()
 	for _, g := range l.allGroups() {
 		if ref := g.Snapshot(); ref != nil {
 			s.Snapshots += ref.Size
@@ -70,6 +76,13 @@ func (l *Log) filesIn(dir string, counts func(name string) bool) (sum int64) {
 // archive. While it does, they are deleted as soon as no replica needs them.
 func (l *Log) Trim(on bool) {
 	if was := l.keeper.trim.Swap(on); on && !was || l.Full() {
+		l.keeper.wakeUp()
+	}
+}
+
+// LendReserve says whether a snapshot needs the space of the ballast and of the spare file. While it does, the log keeps neither.
+func (l *Log) LendReserve(on bool) {
+	if l.keeper.lent.Swap(on) != on {
 		l.keeper.wakeUp()
 	}
 }

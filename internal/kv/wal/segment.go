@@ -2,6 +2,7 @@ package wal
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 )
@@ -11,12 +12,16 @@ import (
 type segment struct {
 	number uint64
 	file   vfs.File
-	bytes  int64 // what it occupies on the volume
+	bytes  int64 // size of the file when it was opened or created
+	// end is the offset up to which the writer has filled the file. A write that is larger than a segment extends it.
+	end atomic.Int64
 
 	mu      sync.Mutex
 	readers int
 	gone    bool // deleted; the last reader closes the file
 }
+
+func (s *segment) size() int64 { return max(s.bytes, s.end.Load()) }
 
 // release ends a use that segments.acquire began.
 func (s *segment) release() {
@@ -84,7 +89,7 @@ func (ss *segments) bytes() int64 {
 	defer ss.mu.RUnlock()
 	var n int64
 	for _, s := range ss.list {
-		n += s.bytes
+		n += s.size()
 	}
 	return n
 }

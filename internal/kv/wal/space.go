@@ -51,7 +51,7 @@ func (l *Log) Holding() (partition uint32, retained int64, ok bool) {
 	}
 	for _, s := range list {
 		if ok && s.number >= uint64(segment) {
-			retained += s.bytes
+			retained += s.size()
 		}
 	}
 	return partition, retained, ok
@@ -61,6 +61,10 @@ func (l *Log) Holding() (partition uint32, retained int64, ok bool) {
 // ballast) would not take another segment, and it is well again when there is
 // room for two and the ballast.
 func (k *keeper) checkSpace() {
+	lent := k.lent.Load()
+	if lent {
+		k.releaseReserve()
+	}
 	u, err := k.opts.FS.Usage(k.opts.Dir)
 	if err != nil {
 		k.opts.Logger.Warn("the free space is unknown", "error", err)
@@ -73,6 +77,7 @@ func (k *keeper) checkSpace() {
 		k.wakeUp() // look again
 	case !full && u.Free < segment:
 		k.outOfSpace()
+	case lent: // the ballast stays away
 	case full && u.Free >= 2*segment+reserve:
 		if k.ballast || k.placeBallast() {
 			k.full.Store(false)
@@ -83,8 +88,8 @@ func (k *keeper) checkSpace() {
 	}
 }
 
-// outOfSpace gives the spare file and the ballast back and says that the log is full.
-func (k *keeper) outOfSpace() {
+// releaseReserve deletes the spare file and the ballast.
+func (k *keeper) releaseReserve() {
 	k.dropSpare()
 	if k.ballast && k.opts.ReserveBytes > 0 {
 		if err := k.opts.FS.Remove(path.Join(k.opts.Dir, ballastName)); err != nil {
@@ -92,6 +97,11 @@ func (k *keeper) outOfSpace() {
 		}
 	}
 	k.ballast = false
+}
+
+// outOfSpace releases the reserve and marks the log as full.
+func (k *keeper) outOfSpace() {
+	k.releaseReserve()
 	if !k.full.Swap(true) {
 		k.opts.Logger.Error("the volume is full: writes are refused until there is room", "directory", k.opts.Dir)
 	}

@@ -185,6 +185,7 @@ func (w *writer) write(q []queued) error {
 			return fmt.Errorf("wal: a write of %d bytes does not fit into a segment", size)
 		}
 		w.encode(&q[i])
+		w.written.Add(size)
 	}
 	return w.flush()
 }
@@ -201,6 +202,7 @@ func (w *writer) flush() error {
 			return fmt.Errorf("write %d bytes at %s: %w", size, w.place(w.end), err)
 		}
 		w.end += int64(size)
+		w.seg.end.Store(w.end)
 		w.stats.batches.Add(1)
 		w.stats.bytes.Add(uint64(size))
 		w.noted = false
