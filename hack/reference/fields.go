@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -127,7 +128,11 @@ func defaultOf(p apiextensions.JSONSchemaProps) string {
 	return fmt.Sprintf("`%v`", v)
 }
 
+// enumValue matches the start of a line that describes one value of an enum.
+var enumValue = regexp.MustCompile(`\n([A-Z]\w+)( \(default\))?: `)
+
 // cell formats text for a Markdown table cell.
 func cell(text string) string {
+	text = enumValue.ReplaceAllString(text, "<br>`$1`$2: ")
 	return strings.ReplaceAll(strings.Join(strings.Fields(text), " "), "|", `\|`)
 }
