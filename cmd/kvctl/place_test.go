@@ -52,7 +52,7 @@ func TestBackupFlagsAreGivenTogether(t *testing.T) {
 		{args: []string{"--backup", "none"}, want: &cluster.Backups{}},
 		{args: []string{"--backup", "gs://x"}, wrong: `--backup "gs://x": want`},
 		{args: []string{"--backup", "/b", "--backup-log", "0.5"}, wrong: "whole seconds"},
-		{args: []string{"--backup", "/b", "--backup-schedule", "0 0 3 * * *"}, wrong: "6 fields, not five"},
+		{args: []string{"--backup", "/b", "--backup-schedule", "0 0 3 * * *"}, wrong: "6 fields instead of five"},
 		{args: []string{"--backup", "/b", "--backup-log", "10", "--backup-verify", "Weekly", "--backup-keep-days", "7"}, want: &cluster.Backups{
 			Place: cluster.BackupPlace{URL: "file:///b"}, KeepDays: 7, KeepAtLeast: 3, LogSeconds: 10, Verify: cluster.VerifyWeekly,
 		}},

@@ -177,7 +177,7 @@ func TestALogInUseIsNotVerified(t *testing.T) {
 func TestNoLogIsAClearError(t *testing.T) {
 	dir := t.TempDir()
 	_, err := runKvctl(t, "wal", "verify", dir)
-	require.ErrorContains(t, err, "there is no log in "+dir)
+	require.ErrorContains(t, err, "no write-ahead log found in "+dir)
 	_, err = runKvctl(t, "wal", "dump", filepath.Join(dir, "none"))
 	require.ErrorIs(t, err, os.ErrNotExist)
 }

@@ -31,8 +31,8 @@ func main() {
 
 // groups are the groups of COMMAND DOCS, in the order of the page.
 var groups = []struct{ name, title string }{
-	{"string", "Strings"}, {"bitmap", "Bitmaps"}, {"hash", "Hashes"}, {"list", "Lists"}, {"set", "Sets"}, {"sorted-set", "Sorted sets"}, {"stream", "Streams"}, {"geo", "Places"}, {"hyperloglog", "Counters of different elements"}, {"generic", "Keys"},
-	{"transactions", "Transactions"}, {"pubsub", "Messages"}, {"connection", "Connection"}, {"server", "Server"}, {"scripting", "Scripts"}, {"cluster", "Cluster"},
+	{"string", "Strings"}, {"bitmap", "Bitmaps"}, {"hash", "Hashes"}, {"list", "Lists"}, {"set", "Sets"}, {"sorted-set", "Sorted sets"}, {"stream", "Streams"}, {"geo", "Geospatial"}, {"hyperloglog", "HyperLogLog"}, {"generic", "Keys"},
+	{"transactions", "Transactions"}, {"pubsub", "Pub/sub"}, {"connection", "Connection"}, {"server", "Server"}, {"scripting", "Scripts"}, {"cluster", "Cluster"},
 }
 
 func writeGroup(write func(...string), g struct{ name, title string }) {
@@ -50,7 +50,7 @@ func writeGroup(write func(...string), g struct{ name, title string }) {
 		return
 	}
 	slices.SortFunc(rows, func(a, b []string) int { return strings.Compare(a[0], b[0]) })
-	write("", "## "+g.title, "", "| Command | Since | What it does | Differences and why |", "|---|---|---|---|")
+	write("", "## "+g.title, "", "| Command | Since | Description | Differences from Redis |", "|---|---|---|---|")
 	for _, r := range rows {
 		write("| " + strings.Join(r, " | ") + " |")
 	}
@@ -59,7 +59,7 @@ func writeGroup(write func(...string), g struct{ name, title string }) {
 func row(name string, s *command.Spec) []string {
 	difference := s.Difference
 	if s.Flags&command.ClusterOnly != 0 {
-		difference = strings.TrimSpace("On the cluster port only. " + difference)
+		difference = strings.TrimSpace("Cluster port only. " + difference)
 	}
 	full := strings.ToUpper(name)
 	if s.Syntax != "" {

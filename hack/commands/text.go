@@ -23,7 +23,7 @@ var missing = []struct{ commands, why string }{
 	{"EVAL EVALSHA EVALSHA_RO EVAL_RO FCALL FCALL_RO", "There is no Lua. Conditional writes: SET IFEQ, DELIFEQ, MSETEX NX, and transactions with WATCH."},
 	{"MULTI EXEC DISCARD WATCH UNWATCH WAIT WAITAOF", "Every acknowledged write is on stable storage on a majority of its replicas already."},
 	{"BGREWRITEAOF BGSAVE LASTSAVE SAVE", "Every write is durable when it is acknowledged; there is nothing to save."},
-	{"FAILOVER PSYNC REPLCONF REPLICAOF RESTORE-ASKING SLAVEOF SYNC", "The cluster replicates, elects leaders and moves data by itself. DUMP and RESTORE copy keys from and to a Redis."},
+	{"FAILOVER PSYNC REPLCONF REPLICAOF RESTORE-ASKING SLAVEOF SYNC", "Replication, failover and rebalancing are automatic. Use DUMP and RESTORE to copy keys to or from Redis."},
 	{"ACL", "There is one user, default, without a password."},
-	{"DEBUG LATENCY LOLWUT MODULE MONITOR SHUTDOWN SLOWLOG", "Nodes are watched and run by other means: metrics, kvctl and Kubernetes."},
+	{"DEBUG LATENCY LOLWUT MODULE MONITOR SHUTDOWN SLOWLOG", "Monitor and manage nodes with metrics, kvctl and Kubernetes."},
 }

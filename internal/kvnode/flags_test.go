@@ -61,7 +61,7 @@ func TestAWrongFlagSaysWhatItTakes(t *testing.T) {
 	for given, message := range map[string]string{
 		"--memory-limit=2X":  `--memory-limit "2X": want a size such as 512Mi, 2Gi or a number of bytes`,
 		"--resp-port=x":      `--resp-port "x": want a whole number`,
-		"--databases=split":  `--databases "split": want Spread or Whole`,
+		"--databases=split":  `--databases "split": must be Spread or Whole`,
 		"--drain-timeout=20": `--drain-timeout "20": want a time such as 500ms, 30s or 5m`,
 		"--pprof=maybe":      `--pprof "maybe": want true or false`,
 		"--dirr=x":           "unknown flag: --dirr; kvnode --help lists all",

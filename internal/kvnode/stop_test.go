@@ -29,7 +29,7 @@ func TestANodeWaitsForTheOneBeforeItToLeaveTheVolume(t *testing.T) {
 	before, err := open()
 	require.NoError(t, err)
 	_, err = whenFree(t.Context(), 0, open)
-	require.ErrorContains(t, err, "another process uses")
+	require.ErrorContains(t, err, "another process is using")
 	after, err := whenFree(t.Context(), 10*time.Second, func() (io.Closer, error) {
 		lock, err := open()
 		if err != nil {

@@ -71,7 +71,7 @@ func TestScriptsCallServerCommands(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, []any{key, int64(1)}, got)
 		require.ErrorContains(t, c.Eval(ctx, "for i = 1, 101 do redis.pcall('command', 'info', i) end return redis.call('lastsave')", nil).Err(),
-			"may call 100 different commands")
+			"at most 100 distinct calls")
 
 		const move = "return {redis.call('move', KEYS[1], 2), redis.call('exists', KEYS[1]), " +
 			"redis.call('select', 2), redis.call('getdel', KEYS[1])}"
@@ -83,6 +83,6 @@ func TestScriptsCallServerCommands(t *testing.T) {
 
 	cluster := redis.NewClusterClient(&redis.ClusterOptions{Addrs: clustered.addresses()})
 	defer cluster.Close()
-	require.ErrorContains(t, cluster.Eval(ctx, script, []string{key}, key).Err(), "use the port for plain clients")
+	require.ErrorContains(t, cluster.Eval(ctx, script, []string{key}, key).Err(), "use the standard port")
 	require.Zero(t, cluster.Exists(ctx, key).Val())
 }

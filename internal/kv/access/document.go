@@ -47,30 +47,30 @@ func (u *Users) Encode() []byte {
 // Decode reads a document of this or an earlier build.
 func Decode(b []byte) (*Users, error) {
 	if len(b) > maxDocument {
-		return nil, fmt.Errorf("the document of users has %d bytes, more than %d", len(b), maxDocument)
+		return nil, fmt.Errorf("the user list has %d bytes, the limit is %d", len(b), maxDocument)
 	}
 	var d document
 	if json.Unmarshal(b, &d) != nil {
-		return nil, errors.New("the document of users is damaged: it is no JSON of this form") // the cause would quote it
+		return nil, errors.New("the user list is corrupt: it is not JSON in the expected format") // the cause would quote it
 	}
 	if d.Version != documentVersion {
-		return nil, fmt.Errorf("the document of users has version %d, this build reads %d", d.Version, documentVersion)
+		return nil, fmt.Errorf("the user list has format version %d, but this binary supports version %d", d.Version, documentVersion)
 	}
 	u := &Users{revision: d.Revision, mode: d.Mode, byName: make(map[string]*User, len(d.Users))}
 	for _, of := range d.Users {
 		user := newUser(of.Name)
 		user.owner, user.since = of.Owner, of.Since
 		if err := user.change(of.Rules, true); err != nil {
-			return nil, fmt.Errorf("the document of users, user %.128q: %w", of.Name, err)
+			return nil, fmt.Errorf("the user list has an invalid user %.128q: %w", of.Name, err)
 		}
 		u.byName[of.Name] = user
 	}
 	if u.byName[DefaultName] == nil {
-		return nil, errors.New("the document of users is damaged: the user default is missing")
+		return nil, errors.New("the user list is corrupt: the default user is missing")
 	}
 	switch u.mode {
 	case cluster.AccessOpen, cluster.AccessOptional, cluster.AccessRequired:
 		return u.settle(), nil
 	}
-	return nil, fmt.Errorf("the document of users has an access mode that this build does not know: %.20q", d.Mode)
+	return nil, fmt.Errorf("the user list has an access mode that this version does not support: %.20q", d.Mode)
 }

@@ -17,7 +17,7 @@ func TestACLListOfNewerServersIsAccepted(t *testing.T) {
 	}
 	require.Equal(t, rulesOf("on", "+get"), rulesOf("on", "alldbs", "+get"))
 	for _, rule := range []string{"db=1,2", "resetdbs", "(db=0 +get)"} {
-		require.Contains(t, rulesOf(rule), "rights apply to all databases", rule)
+		require.Contains(t, rulesOf(rule), "permissions apply to all databases", rule)
 	}
 	require.Contains(t, rulesOf("+nosuch.command"), problemUnknown)
 }

@@ -28,14 +28,14 @@ func (e *RuleError) Unwrap() error { return cluster.ErrInvalid }
 const (
 	problemSyntax    = "Syntax error"
 	problemUnknown   = "Unknown command or category name in ACL"
-	problemHash      = "after # and ! comes the SHA-256 of a password, in 64 lowercase hexadecimal digits"
+	problemHash      = "a password hash after # or ! must be a SHA-256 digest of 64 lowercase hexadecimal digits"
 	problemNoSuch    = "the user has no such password"
 	problemEmpty     = "a password must not be empty"
-	problemAllKeys   = "~* is in force, so another pattern would change nothing: say resetkeys first"
-	problemAllOthers = "&* is in force, so another pattern would change nothing: say resetchannels first"
-	problemFirstArg  = "a subcommand is the most that a rule can name"
-	problemDatabases = "rights apply to all databases: remove db= and resetdbs, or restrict the user with key patterns"
-	problemText      = "it must be UTF-8; a ? in a pattern stands for any byte"
+	problemAllKeys   = "~* already allows all keys, so another pattern has no effect: use resetkeys first"
+	problemAllOthers = "&* already allows all channels, so another pattern has no effect: use resetchannels first"
+	problemFirstArg  = "a rule can name a command or a subcommand, but not its arguments"
+	problemDatabases = "permissions apply to all databases: remove db= and resetdbs, or restrict the user with key patterns"
+	problemText      = "a rule must be valid UTF-8; use ? in a pattern to match any byte"
 )
 
 // Shown returns rules as they may be shown and logged: without passwords and their hashes.
@@ -59,7 +59,7 @@ func Rights(text string) ([]string, error) {
 	for _, r := range rules {
 		word := strings.ToLower(r)
 		if isPassword(r) || slices.Contains([]string{"on", "off", "nopass", "resetpass", "reset"}, word) {
-			return nil, &RuleError{Shown([]string{r})[0], "it has no place here: only rights to commands, keys and channels have"}
+			return nil, &RuleError{Shown([]string{r})[0], "only command, key and channel permissions are allowed here"}
 		}
 	}
 	return rules, newUser("").change(rules, false)
@@ -89,9 +89,9 @@ func (u *User) change(rules []string, fromDocument bool) error {
 	}
 	switch {
 	case len(u.passwords) > maxPasswords:
-		return invalidf("a user may have %d passwords: remove old ones with < or !", maxPasswords)
+		return invalidf("a user can have at most %d passwords: remove old ones with < or !", maxPasswords)
 	case count > maxRules:
-		return invalidf("a user may have %d rules: use patterns and categories", maxRules)
+		return invalidf("a user can have at most %d rules: use patterns and categories", maxRules)
 	}
 	u.unrestricted = slices.ContainsFunc(u.selectors, func(s selector) bool { return s.allowsAll() })
 	return nil

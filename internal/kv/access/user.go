@@ -82,9 +82,9 @@ func (u *User) equal(o *User) bool { return u.owner == o.owner && slices.Equal(u
 func nameProblem(name string) string {
 	switch {
 	case name == "" || len(name) > maxName:
-		return "a user's name has 1 to 128 bytes"
+		return "a username must be 1 to 128 bytes long"
 	case !isWord(name):
-		return "Usernames can't contain spaces, control characters or anything that is no UTF-8"
+		return "Usernames can't contain spaces, control characters or invalid UTF-8"
 	}
 	return ""
 }

@@ -155,7 +155,7 @@ func (u *Users) Apply(c cluster.ChangeUsers) (*Users, error) {
 	case cluster.AccessOpen, cluster.AccessOptional, cluster.AccessRequired:
 		next.mode = c.Mode
 	default:
-		return nil, invalidf("there is no access mode %.20q: take Open, Optional or Required", c.Mode)
+		return nil, invalidf("unknown access mode %.20q: use Open, Optional or Required", c.Mode)
 	}
 	for _, name := range c.Delete {
 		if err := next.remove(name, c); err != nil {
@@ -174,10 +174,10 @@ func (u *Users) Apply(c cluster.ChangeUsers) (*Users, error) {
 		return u, nil
 	}
 	if n := len(next.byName); n > maxUsers {
-		return nil, invalidf("a cluster may have %d users: delete some", maxUsers)
+		return nil, invalidf("a cluster can have at most %d users: delete some first", maxUsers)
 	}
 	if n := len(next.Encode()); n > maxDocument {
-		return nil, invalidf("all users together would take %d bytes, and may take %d: they need fewer rules", n, maxDocument)
+		return nil, invalidf("the user list would have %d bytes, the limit is %d: use fewer rules", n, maxDocument)
 	}
 	return next.settle(), nil
 }
@@ -248,7 +248,7 @@ func (e invalid) Unwrap() error { return cluster.ErrInvalid }
 type owned string
 
 func ownedError(u *User) error {
-	return owned("user '" + u.name + "' is declared by " + u.owner + ": change it there")
+	return owned("user '" + u.name + "' is managed by " + u.owner + ": change it there")
 }
 
 // Error implements error.

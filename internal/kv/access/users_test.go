@@ -122,15 +122,15 @@ func TestAChangeIsDoneWholeOrNotAtAll(t *testing.T) {
 		want   string
 		is     error
 	}{
-		{cluster.ChangeUsers{Mode: "Closed"}, `there is no access mode "Closed": take Open, Optional or Required`, cluster.ErrInvalid},
+		{cluster.ChangeUsers{Mode: "Closed"}, `unknown access mode "Closed": use Open, Optional or Required`, cluster.ErrInvalid},
 		{cluster.ChangeUsers{Delete: []string{"u", "default"}}, "The 'default' user cannot be removed", cluster.ErrInvalid},
-		{cluster.ChangeUsers{Delete: []string{"u", "checkout"}}, "user 'checkout' is declared by KVUser shop/checkout: change it there", cluster.ErrConflict},
+		{cluster.ChangeUsers{Delete: []string{"u", "checkout"}}, "user 'checkout' is managed by KVUser shop/checkout: change it there", cluster.ErrConflict},
 		{cluster.ChangeUsers{Delete: []string{"u"}, Set: []cluster.SetUser{{Name: "checkout", Rules: []string{"+get"}}}},
-			"user 'checkout' is declared by KVUser shop/checkout: change it there", cluster.ErrConflict},
+			"user 'checkout' is managed by KVUser shop/checkout: change it there", cluster.ErrConflict},
 		{cluster.ChangeUsers{Set: []cluster.SetUser{{Name: "new"}, {Name: "u", Rules: []string{"+get", "+nosuch"}}}},
 			"Error in ACL SETUSER modifier '+nosuch': Unknown command or category name in ACL", cluster.ErrInvalid},
-		{cluster.ChangeUsers{Set: []cluster.SetUser{{Name: "a b"}}}, "Usernames can't contain spaces, control characters or anything that is no UTF-8", cluster.ErrInvalid},
-		{cluster.ChangeUsers{Set: []cluster.SetUser{{Name: strings.Repeat("n", 129)}}}, "a user's name has 1 to 128 bytes", cluster.ErrInvalid},
+		{cluster.ChangeUsers{Set: []cluster.SetUser{{Name: "a b"}}}, "Usernames can't contain spaces, control characters or invalid UTF-8", cluster.ErrInvalid},
+		{cluster.ChangeUsers{Set: []cluster.SetUser{{Name: strings.Repeat("n", 129)}}}, "a username must be 1 to 128 bytes long", cluster.ErrInvalid},
 	} {
 		next, err := u.Apply(c.change)
 		require.Nil(t, next)

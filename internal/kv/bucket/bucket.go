@@ -14,10 +14,10 @@ import (
 // call can be tried again.
 var (
 	ErrNotFound = errors.New("no such object")
-	ErrExists   = errors.New("the object exists already")
+	ErrExists   = errors.New("the object already exists")
 	ErrNoBucket = errors.New("no such bucket")
-	ErrRefused  = errors.New("access was refused")
-	ErrFull     = errors.New("the place is full")
+	ErrRefused  = errors.New("access denied")
+	ErrFull     = errors.New("the backup location is full")
 	// ErrWrongRegion means that the bucket is in another region than the options say.
 	ErrWrongRegion = errors.New("wrong region")
 	// ErrKMS is an ErrRefused that is about the encryption key, not about the bucket.

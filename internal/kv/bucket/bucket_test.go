@@ -302,19 +302,19 @@ func TestAStoreThatDoesNotKnowPutIfAbsent(t *testing.T) {
 
 func TestWrongOptionsSayWhatToWrite(t *testing.T) {
 	for url, words := range map[string]string{
-		"":                                  "write s3://BUCKET",
-		"/backups":                          "write file:///backups",
-		"file://backups/shop":               "write file:///backups/shop",
-		"file:///":                          "a folder of their own",
-		"https://acme.s3.amazonaws.com":     "write s3://BUCKET",
-		"s3://":                             "write s3://BUCKET",
-		"s3://UPPER":                        "write s3://BUCKET",
-		"s3://acme?region=eu-west-1":        "options of their own",
-		"s3://acme/../shop":                 "without double slashes and dots",
-		"s3://AKIA:hush@acme":               "take it out",
-		"s3://AKIA:hu%sh@acme":              "write s3://BUCKET",
-		"file:///backups\x7f":               "write s3://BUCKET",
-		"s3://acme-backups.of.shop/a//b/c/": "without double slashes",
+		"":                                  "use s3://BUCKET",
+		"/backups":                          "use file:///backups",
+		"file://backups/shop":               "use file:///backups/shop",
+		"file:///":                          "a dedicated directory",
+		"https://acme.s3.amazonaws.com":     "use s3://BUCKET",
+		"s3://":                             "use s3://BUCKET",
+		"s3://UPPER":                        "use s3://BUCKET",
+		"s3://acme?region=eu-west-1":        "their own options",
+		"s3://acme/../shop":                 "must not contain double slashes or dot segments",
+		"s3://AKIA:hush@acme":               "remove it",
+		"s3://AKIA:hu%sh@acme":              "use s3://BUCKET",
+		"file:///backups\x7f":               "use s3://BUCKET",
+		"s3://acme-backups.of.shop/a//b/c/": "must not contain double slashes",
 	} {
 		_, err := bucket.Open(bucket.Options{URL: url, Credentials: t.TempDir()})
 		require.ErrorContains(t, err, words, url)
@@ -322,11 +322,11 @@ func TestWrongOptionsSayWhatToWrite(t *testing.T) {
 	}
 	for _, endpoint := range []string{"s3.example", "s3.example:9000", "https://", "https://s3.example/backups", "https://a:hush@s3.example", "ftp://s3.example"} {
 		_, err := bucket.Open(bucket.Options{URL: "s3://acme", Endpoint: endpoint, Credentials: t.TempDir()})
-		require.ErrorContains(t, err, "write https://HOST", endpoint)
+		require.ErrorContains(t, err, "use https://HOST", endpoint)
 		require.NotContains(t, err.Error(), "hush")
 	}
 	_, err := bucket.Open(bucket.Options{URL: "file:///a", KMSKey: "alias/shop"})
-	require.ErrorContains(t, err, "leave them out")
+	require.ErrorContains(t, err, "remove them")
 	_, err = bucket.Open(bucket.Options{URL: "s3://acme", Endpoint: "http://s3.example", KMSKey: "alias/shop", Credentials: t.TempDir()})
 	require.ErrorContains(t, err, "https://")
 }

@@ -28,11 +28,11 @@ type folder struct {
 func openFolder(host, root string, o Options) (Bucket, error) {
 	switch {
 	case host != "" && host != "localhost":
-		return nil, fmt.Errorf("write file:///%s%s, with three slashes, for a folder", host, root)
+		return nil, fmt.Errorf("use file:///%s%s, with three slashes, for a directory", host, root)
 	case root == "":
-		return nil, errors.New("write file:///FOLDER: backups need a folder of their own")
+		return nil, errors.New("use file:///DIRECTORY: backups need a dedicated directory")
 	case o.Endpoint != "" || o.Region != "" || o.KMSKey != "":
-		return nil, errors.New("a folder has no endpoint, region or KMS key: leave them out, or write s3://BUCKET")
+		return nil, errors.New("a directory takes no endpoint, region or KMS key: remove them, or use s3://BUCKET")
 	}
 	return &folder{root: filepath.FromSlash(root)}, nil
 }
@@ -284,7 +284,7 @@ func (f *folder) explain(name string, err error) error {
 		return fmt.Errorf("%s: %w: %s", f, ErrExists, name)
 	case errors.Is(err, fs.ErrNotExist):
 		if _, rootErr := os.Stat(f.root); rootErr != nil {
-			return fmt.Errorf("%s: %w: the folder does not exist", f, ErrNoBucket)
+			return fmt.Errorf("%s: %w: the directory does not exist", f, ErrNoBucket)
 		}
 		return fmt.Errorf("%s: %w: %s", f, ErrNotFound, name)
 	default:

@@ -32,21 +32,22 @@ func Open(o Options) (Bucket, error) {
 		if e := (*url.Error)(nil); errors.As(err, &e) {
 			err = e.Err // without the URL, which may have a password
 		}
-		return nil, fmt.Errorf("the URL of the backups cannot be read (%w): %s", err, howToWrite)
+		return nil, fmt.Errorf("the backup URL is invalid (%w): %s", err, howToWrite)
 	}
 	switch {
 	case u.User != nil:
-		return nil, errors.New("the URL of the backups has a password: take it out, and give a folder or a Secret with the keys")
+		return nil, errors.New("the backup URL contains a password: remove it, and supply the credentials in a directory or a Secret")
 	case u.Scheme == "" && strings.HasPrefix(o.URL, "/"):
-		return nil, fmt.Errorf("write file://%s for a folder", o.URL)
+		return nil, fmt.Errorf("use file://%s for a directory", o.URL)
 	case u.Scheme != "s3" && u.Scheme != "file":
-		return nil, fmt.Errorf("backups cannot go to %q: %s", o.URL, howToWrite)
+		return nil, fmt.Errorf("unsupported backup location %q: %s", o.URL, howToWrite)
 	case u.RawQuery != "" || u.Fragment != "":
-		return nil, fmt.Errorf("%q has more than a place: write it up to the ? or #; endpoint and region are options of their own", o.URL)
+		return nil, fmt.Errorf("%q has a query or fragment: remove everything from the ? or #, and set the endpoint and region with "+
+			"their own options", o.URL)
 	}
 	folder := strings.TrimSuffix(u.Path, "/")
 	if folder != "" && path.Clean(folder) != folder {
-		return nil, fmt.Errorf("write the folder of %q without double slashes and dots", o.URL)
+		return nil, fmt.Errorf("the path of %q must not contain double slashes or dot segments", o.URL)
 	}
 	if u.Scheme == "file" {
 		return openFolder(u.Host, folder, o)
@@ -54,12 +55,12 @@ func Open(o Options) (Bucket, error) {
 	return openS3(u.Host, strings.TrimPrefix(folder, "/"), o, newTransport())
 }
 
-const howToWrite = "write s3://BUCKET/FOLDER, with the address of the store as endpoint unless it is AWS, or file:///FOLDER"
+const howToWrite = "use s3://BUCKET/PREFIX (with an endpoint, unless the store is AWS S3) or file:///DIRECTORY"
 
 // checkName refuses names that not every kind of bucket can keep.
 func checkName(name string) error {
 	if name == "" || len(name) > 1000 || path.Clean("/"+name) != "/"+name || strings.ContainsRune(name, 0) {
-		return fmt.Errorf("an object cannot be called %q", name)
+		return fmt.Errorf("invalid object name %q", name)
 	}
 	return nil
 }

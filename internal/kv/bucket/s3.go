@@ -37,7 +37,7 @@ type s3 struct {
 
 func openS3(bucket, folder string, o Options, transport *http.Transport) (Bucket, error) {
 	if err := s3utils.CheckValidBucketNameStrict(bucket); err != nil {
-		return nil, fmt.Errorf("%q has no name of a bucket (%w): write s3://BUCKET/FOLDER", o.URL, err)
+		return nil, fmt.Errorf("%q has no valid bucket name (%w): use s3://BUCKET/PREFIX", o.URL, err)
 	}
 	s := &s3{bucket: bucket, place: strings.TrimSuffix("s3://"+bucket+"/"+folder, "/")}
 	if folder != "" {
@@ -72,7 +72,7 @@ func openS3(bucket, folder string, o Options, transport *http.Transport) (Bucket
 	}
 	client, err := s.regional.connect(region)
 	if err != nil {
-		return nil, fmt.Errorf("endpoint of the backups: %w", err)
+		return nil, fmt.Errorf("backup endpoint: %w", err)
 	}
 	s.regional.current.Store(client)
 	return s, nil
@@ -82,7 +82,8 @@ func parseEndpoint(endpoint string) (host string, secure bool, err error) {
 	u, err := url.Parse(endpoint)
 	if err != nil || u.Host == "" || u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" ||
 		u.Scheme != "https" && u.Scheme != "http" {
-		return "", false, errors.New("the endpoint of the backups is no address of an S3-compatible store: write https://HOST or https://HOST:PORT")
+		return "", false, errors.New("the backup endpoint is not a valid address of an S3-compatible store: use https://HOST or " +
+			"https://HOST:PORT")
 	}
 	return u.Host, u.Scheme == "https", nil
 }
@@ -125,7 +126,7 @@ func (s *source) Read(p []byte) (int, error) {
 	n, err := s.r.Read(p)
 	if err != nil && err != io.EOF { //nolint:errorlint // the end is never wrapped
 		s.err = err
-		err = fmt.Errorf("read what is to be written: %w", err)
+		err = fmt.Errorf("read the data to upload: %w", err)
 	}
 	return n, err
 }

@@ -119,7 +119,8 @@ type found struct{ credentials.Provider }
 func (f *found) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
 	v, err := f.Provider.RetrieveWithCredContext(c)
 	if err != nil {
-		err = fmt.Errorf("%w: no credentials were found in the environment, and the identity of this pod or machine has none: %w", ErrRefused, err)
+		err = fmt.Errorf("%w: no credentials were found in the environment or through the identity of this pod or machine: %w",
+			ErrRefused, err)
 	}
 	return v, err
 }

@@ -108,7 +108,7 @@ func (a *authorityTransport) transport() (*http.Transport, error) {
 		return nil, err
 	}
 	if len(pem) > 0 && !roots.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("%s has no certificate in PEM form", a.file)
+		return nil, fmt.Errorf("%s contains no PEM certificate", a.file)
 	}
 	a.current.CloseIdleConnections()
 	a.pem, a.current = pem, a.base.Clone()

@@ -23,10 +23,10 @@ func (r *Refusal) Error() string {
 	need, capacity := (r.Need+1<<20-1)>>20, r.Capacity>>20
 	if r.Temporary() {
 		return fmt.Sprintf("the request needs %d MiB of memory, and other clients are using this node's budget of %d MiB: "+
-			"try again later, or send and read less at once", need, capacity)
+			"try again later, or use smaller requests and replies", need, capacity)
 	}
 	return fmt.Sprintf("the request needs %d MiB of memory, and this node's budget for requests and replies is %d MiB: "+
-		"send and read less at once, or give the node more memory", need, capacity)
+		"use smaller requests and replies, or give the node more memory", need, capacity)
 }
 
 // Refuse counts a refusal of a request that needs so many bytes, and returns it.

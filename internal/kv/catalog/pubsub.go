@@ -13,9 +13,11 @@ var (
 )
 
 const (
-	notKept     = "Messages are not kept, as in Redis: who is not subscribed, or not connected, does not get them."
-	wherever    = "Every node gives its clients all messages, so a subscription stays when the slot is led by another node: nothing is sent then, and nothing is missed."
-	ofAllNodes  = "Of all nodes; a client of the cluster port gets what the node knows, since it asks all nodes and adds up."
+	notKept  = "Messages are not stored, as in Redis: clients that are disconnected or not yet subscribed miss them."
+	wherever = "Every node delivers all messages to its clients, so a subscription survives a change of the slot's leader with no " +
+		"notification and no missed messages."
+	ofAllNodes = "Covers all nodes. On the cluster port it covers only the connected node, because cluster clients query every node and " +
+		"combine the results."
 	aboutPubSub = command.PubSub | command.Loading | command.Stale
 )
 
@@ -24,84 +26,84 @@ var messageCommands = []*command.Spec{
 		Name: "subscribe", Syntax: "channel [channel ...]", Arity: -2,
 		Flags: listening, Channels: channels,
 		Group: "pubsub", Since: "2.0.0", Complexity: "O(N) for N channels",
-		Summary:    "Has this connection get what is published on channels, on whatever node.",
+		Summary:    "Subscribes to channels, to receive messages published on any node.",
 		Difference: notKept,
 	},
 	{
 		Name: "unsubscribe", Syntax: "[channel [channel ...]]", Arity: -1,
 		Flags: listening,
 		Group: "pubsub", Since: "2.0.0", Complexity: "O(N) for N channels",
-		Summary: "Ends subscriptions to channels, or all of them.",
+		Summary: "Unsubscribes from the given channels, or from all channels.",
 	},
 	{
 		Name: "psubscribe", Syntax: "pattern [pattern ...]", Arity: -2,
 		Flags: listening, Channels: patterns,
 		Group: "pubsub", Since: "2.0.0", Complexity: "O(N) for N patterns",
-		Summary: "Has this connection get what is published on all channels whose names match.",
+		Summary: "Subscribes to every channel that matches a pattern.",
 	},
 	{
 		Name: "punsubscribe", Syntax: "[pattern [pattern ...]]", Arity: -1,
 		Flags: listening,
 		Group: "pubsub", Since: "2.0.0", Complexity: "O(N) for N patterns",
-		Summary: "Ends subscriptions to patterns, or all of them.",
+		Summary: "Unsubscribes from the given patterns, or from all patterns.",
 	},
 	{
 		Name: "ssubscribe", Syntax: "shardchannel [shardchannel ...]", Arity: -2,
 		Flags: listening, Channels: shardChannels,
 		Group: "pubsub", Since: "7.0.0", Complexity: "O(N) for N channels",
-		Summary:    "Has this connection get what SPUBLISH sends on channels.",
+		Summary:    "Subscribes to shard channels, to receive messages sent with SPUBLISH.",
 		Difference: wherever,
 	},
 	{
 		Name: "sunsubscribe", Syntax: "[shardchannel [shardchannel ...]]", Arity: -1,
 		Flags: listening, Channels: noMoreOfShard,
 		Group: "pubsub", Since: "7.0.0", Complexity: "O(N) for N channels",
-		Summary: "Ends subscriptions of SSUBSCRIBE, or all of them.",
+		Summary: "Unsubscribes from the given shard channels, or from all shard channels.",
 	},
 	{
 		Name: "publish", Syntax: "channel message", Arity: 3,
 		Flags: aboutPubSub | command.Fast, Channels: command.Channels{First: 1, Last: 1},
-		Group: "pubsub", Since: "2.0.0", Complexity: "O(N+M) for N clients of the channel and M patterns",
-		Summary:    "Sends a message to all who have subscribed to a channel, and answers how many clients of all nodes got it.",
-		Difference: "A node that does not answer within a second is not counted.",
+		Group: "pubsub", Since: "2.0.0", Complexity: "O(N+M) for N subscribers and M patterns",
+		Summary:    "Publishes a message to a channel. Returns the number of clients that received it, across all nodes.",
+		Difference: "The count omits the clients of any node that does not respond within one second.",
 	},
 	{
 		Name: "spublish", Syntax: "shardchannel message", Arity: 3,
 		Flags: aboutPubSub | command.Fast, Channels: command.Channels{First: 1, Last: 1, Sharded: true},
-		Group: "pubsub", Since: "7.0.0", Complexity: "O(N) for N clients of the channel",
-		Summary: "Sends a message to all who have subscribed to a channel with SSUBSCRIBE.",
+		Group: "pubsub", Since: "7.0.0", Complexity: "O(N) for N subscribers",
+		Summary: "Publishes a message to the subscribers of a shard channel.",
 	},
 	{
 		Name: "pubsub", Arity: -2,
 		Group: "pubsub", Since: "2.8.0",
-		Summary: "Who has subscribed to what.",
+		Summary: "Inspects pub/sub subscriptions.",
 		Subcommands: []*command.Spec{
 			{
 				Name: "channels", Syntax: "[pattern]", Arity: -2, Flags: aboutPubSub,
 				Since: "2.8.0", Complexity: "O(N) for N channels",
-				Summary: "The channels that somebody has subscribed to.", Difference: ofAllNodes,
+				Summary: "Lists the channels that have subscribers.", Difference: ofAllNodes,
 			},
 			{
 				Name: "numpat", Arity: 2, Flags: aboutPubSub,
 				Since: "2.8.0", Complexity: "O(N) for N patterns",
-				Summary: "How many different patterns somebody has subscribed to.", Difference: ofAllNodes,
+				Summary: "Counts the distinct patterns that have subscribers.", Difference: ofAllNodes,
 			},
 			{
 				Name: "numsub", Syntax: "[channel [channel ...]]", Arity: -2, Flags: aboutPubSub,
 				Since: "2.8.0", Complexity: "O(N) for N channels",
-				Summary: "How many clients have subscribed to each of these channels.", Difference: ofAllNodes,
+				Summary: "Counts the subscribers of each given channel.", Difference: ofAllNodes,
 			},
 			{
 				Name: "shardchannels", Syntax: "[pattern]", Arity: -2, Flags: aboutPubSub,
 				Since: "7.0.0", Complexity: "O(N) for N channels",
-				Summary: "The channels that somebody has subscribed to with SSUBSCRIBE.", Difference: ofAllNodes,
+				Summary: "Lists the shard channels that have subscribers.", Difference: ofAllNodes,
 			},
 			{
 				Name: "shardnumsub", Syntax: "[shardchannel [shardchannel ...]]", Arity: -2, Flags: aboutPubSub,
 				Since: "7.0.0", Complexity: "O(N) for N channels",
-				Summary: "How many clients have subscribed to each of these channels with SSUBSCRIBE.", Difference: ofAllNodes,
+				Summary: "Counts the subscribers of each given shard channel.", Difference: ofAllNodes,
 			},
-			{Name: "help", Arity: 2, Flags: command.Loading | command.Stale, Since: "6.2.0", Summary: "Lists the subcommands with a line about each."},
+			{Name: "help", Arity: 2, Flags: command.Loading | command.Stale, Since: "6.2.0", Summary: "Describes each subcommand."},
 		},
 	},
 }

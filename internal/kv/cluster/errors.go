@@ -4,7 +4,7 @@ import "errors"
 
 // Errors that cross the admin endpoints; compare with errors.Is.
 var (
-	ErrConflict     = errors.New("the state has moved on: look again")
+	ErrConflict     = errors.New("the state has changed: read it again and retry")
 	ErrNotLeader    = errors.New("not the leader of this partition")
 	ErrWrongCluster = errors.New("the request is for another cluster")
 	ErrNotFound     = errors.New("no such replica on this node")

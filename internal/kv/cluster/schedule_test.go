@@ -20,8 +20,8 @@ func TestAScheduleIsOfFiveFieldsInUTC(t *testing.T) {
 		"@daily":                     "has 1 fields",
 		"":                           "has 0 fields",
 		"TZ=Europe/Berlin 0 3 * * *": "has 6 fields",
-		"0 25 * * *":                 "cannot be read",
-		"0 3 30 2 *":                 "never comes",
+		"0 25 * * *":                 "is invalid",
+		"0 3 30 2 *":                 "never matches a date",
 	} {
 		_, err := ParseSchedule(text)
 		require.ErrorContains(t, err, want, "%q", text)

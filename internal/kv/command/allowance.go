@@ -198,8 +198,8 @@ func (a *Allowance) refusal(need int64) string {
 		return "OOM " + (&budget.Refusal{Need: need, Capacity: b.Capacity()}).Error()
 	}
 	b.CountRefusal()
-	return "OOM no memory for this reply in the node's budget of " + strconv.FormatInt(b.Capacity()>>20, 10) +
-		" MiB: read less at once, or separately from writes"
+	return "OOM not enough memory for this reply in the node's budget of " + strconv.FormatInt(b.Capacity()>>20, 10) +
+		" MiB: read less data per command, or send reads separately from writes"
 }
 
 // ReserveWork reserves more memory for a script that is building the reply, which may need so much at most. It returns false

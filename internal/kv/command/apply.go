@@ -8,14 +8,14 @@ import (
 // ErrNotApplicable is wrapped by errors of Apply: the log holds a command that
 // this build does not know, so the replica must stop instead of going on without
 // what the others did.
-var ErrNotApplicable = errors.New("this build cannot execute it")
+var ErrNotApplicable = errors.New("this version cannot execute it")
 
 // Apply runs one command of a batch and adds its reply to r. The caller holds the
 // store's lock for writing. An error means that nothing was done.
 func (t *Table) Apply(c *Context, args [][]byte, r *Reply) error {
 	spec := t.Executable(args)
 	if spec == nil || !spec.IsWrite() {
-		return fmt.Errorf("%.64q with %d arguments is no write that this build knows: %w", args[0], len(args)-1, ErrNotApplicable)
+		return fmt.Errorf("%.64q with %d arguments is not a write command in this version: %w", args[0], len(args)-1, ErrNotApplicable)
 	}
 	c.Table, c.hasRead, c.Published = t, false, false
 	c.Execute(spec, args, r)

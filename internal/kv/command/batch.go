@@ -27,11 +27,11 @@ const (
 )
 
 // ErrBadBatch is wrapped by errors that mean that a payload is no batch.
-var ErrBadBatch = errors.New("malformed batch of commands")
+var ErrBadBatch = errors.New("malformed command batch")
 
 // ErrLaterFormat is wrapped by errors of DecodeBatch that mean that a later build wrote
 // the batch.
-var ErrLaterFormat = errors.New("a later build wrote it")
+var ErrLaterFormat = errors.New("written by a newer version")
 
 // AppendBatchHeader begins a batch of format 1. Proposer and seq name it for the replica that
 // waits for it; nowMs is the time at which its commands run, in milliseconds since
@@ -94,10 +94,10 @@ type Batch struct {
 // Errors wrap ErrBadBatch or ErrLaterFormat.
 func DecodeBatch(payload []byte) (Batch, error) {
 	if len(payload) == 0 || payload[0] <= LatestFormat && len(payload) < batchHeader {
-		return Batch{}, fmt.Errorf("%d bytes, the header has %d: %w", len(payload), batchHeader, ErrBadBatch)
+		return Batch{}, fmt.Errorf("%d bytes, but the header needs %d: %w", len(payload), batchHeader, ErrBadBatch)
 	}
 	if payload[0] > LatestFormat {
-		return Batch{}, fmt.Errorf("a batch has format %d, this build reads up to %d: %w", payload[0], LatestFormat, ErrLaterFormat)
+		return Batch{}, fmt.Errorf("batch has format %d, but this version supports up to %d: %w", payload[0], LatestFormat, ErrLaterFormat)
 	}
 	if payload[0] == 0 {
 		return Batch{}, fmt.Errorf("format %d: %w", payload[0], ErrBadBatch)

@@ -24,7 +24,8 @@ const (
 	ErrCursor        = "ERR invalid cursor"
 	ErrCrossSlot     = "CROSSSLOT Keys in request don't hash to the same slot"
 	// ErrCrossSlotPlain is for clients that can choose a database.
-	ErrCrossSlotPlain = ErrCrossSlot + ": give them the same {hash tag}, or use a database that is whole, as SELECT 1 does, or all are in a new cluster with spec.databases: Whole"
+	ErrCrossSlotPlain = ErrCrossSlot + ": give the keys the same {hash tag}, or use a single-partition database (SELECT 1, or a new " +
+		"cluster with spec.databases: Whole)"
 	// ErrElsewhere is for scripts where their keys cannot be brought together.
 	ErrElsewhere = "ERR Script attempted to access a non local key in a cluster node: name all keys in KEYS, or use a database that is whole, as SELECT 1 does"
 	// ErrOthersElsewhere is part of the errors of other commands that need keys which they do not name.
@@ -46,10 +47,11 @@ const (
 )
 
 // ErrNoCluster answers what a node cannot do before it is in a cluster.
-const ErrNoCluster = ClusterDown + " this node is not part of a cluster yet: a coordinator takes it into one, or kvnode --single-node makes one of it"
+const ErrNoCluster = ClusterDown + " this node is not part of a cluster yet: wait for the coordinator to add it, or start kvnode with " +
+	"--single-node"
 
 // ErrRestoring answers all commands while a cluster is made from a backup.
-const ErrRestoring = NotLoaded + " a backup is being restored: the cluster serves when all of its nodes have all of it"
+const ErrRestoring = NotLoaded + " a backup is being restored: the cluster accepts commands once every node has finished"
 
 // ArityError is the error for a wrong number of arguments.
 func ArityError(fullName string) string {

@@ -54,8 +54,9 @@ func (p *Plan) addEverything(commands []*Call, inPlace bool) (locks bool, proble
 		partitions := p.router.concerned(c.Spec, c.Args)
 		if _, listed := c.Spec.NamesAsked(c.Args); !inPlace && !listed && len(partitions) > 0 {
 			asked, _ := Asked(c.Spec, c.Args)
-			return false, "ERR '" + strings.ReplaceAll(asked.FullName, "|", " ") + "' concerns everything, and another command needs what keys of several partitions hold: " +
-				"they cannot be in one transaction, unless the database is whole, as SELECT 1 does"
+			return false, "ERR '" + strings.ReplaceAll(asked.FullName, "|", " ") + "' affects all keys, and another command combines " +
+				"values from several partitions: " +
+				"use separate transactions, or a single-partition database (SELECT 1)"
 		}
 		if inPlace {
 			for _, partition := range partitions {
@@ -114,7 +115,7 @@ func (r *Router) routeDatabases(dst []Part, c *Call) []Part {
 	case len(partitions) == 1:
 		return append(dst, Part{Partition: partitions[0], Call: c})
 	case !r.Spreads:
-		c.Fail("ERR databases can be exchanged when all nodes run a build that knows how")
+		c.Fail("ERR SWAPDB is unavailable until every node runs a version that supports it")
 		return dst
 	}
 	c.Args = r.withEverything(c.Args, partitions)

@@ -34,7 +34,7 @@ func (p *Plan) runTogether() {
 			p.answer.Buf = append(p.answer.Buf, reply...)
 			return
 		case !ok:
-			p.answer.Error("ERR what partition " + strconv.Itoa(int(p.Places[i].Partition)) + " has sent cannot be read")
+			p.answer.Error("ERR malformed data from partition " + strconv.Itoa(int(p.Places[i].Partition)))
 			return
 		}
 		for _, key := range p.Places[i].keys {

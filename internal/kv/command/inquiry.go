@@ -8,8 +8,8 @@ import "strconv"
 // going into the log. The node answers each inquiry between two attempts, when it holds no locks.
 
 // ErrNeedsServer is the reply of such a script where the client's node cannot take it over.
-const ErrNeedsServer = "ERR Script attempted to call a command that describes the server, such as INFO or PUBSUB: " +
-	"use the port for plain clients and, inside MULTI, name the command in redis.call"
+const ErrNeedsServer = "ERR Script attempted to call a server command, such as INFO or PUBSUB: " +
+	"use the standard port and, inside MULTI, pass the command name to redis.call as a literal"
 
 const maxInquiries = 100
 
@@ -29,7 +29,7 @@ func (q *Inquiries) AreOpen() bool { return q != nil && len(q.open) > 0 }
 func (q *Inquiries) Answer(client *Client) {
 	for _, call := range q.open {
 		if client == nil || client.Inquirer == nil {
-			call.Out.Error("ERR '" + call.Spec.FullName + "' describes the server of a Redis client, and this script has none")
+			call.Out.Error("ERR '" + call.Spec.FullName + "' is available only in scripts run by a Redis client")
 		} else {
 			client.Inquirer(call.Spec, call.Args, &call.Out)
 		}
@@ -50,7 +50,8 @@ func (c *Context) Inquire(spec *Spec, args [][]byte, r *Reply) bool {
 		return len(reply.Buf) > 0
 	}
 	if len(q.replies) == maxInquiries {
-		r.Error("ERR a script may call " + strconv.Itoa(maxInquiries) + " different commands that describe the server: ask for more in one call")
+		r.Error("ERR a script can make at most " + strconv.Itoa(maxInquiries) + " distinct calls to server commands such as INFO: " +
+			"combine them into fewer calls")
 		return true
 	}
 	copied := Batch{rest: []byte(key[1:])}

@@ -51,7 +51,7 @@ func combine(c *Call, parts []Part) {
 	}
 	if !ok {
 		out.Reset()
-		out.Error("ERR the partitions' replies to '" + c.Spec.FullName + "' do not fit together")
+		out.Error("ERR the partitions returned inconsistent replies to '" + c.Spec.FullName + "'")
 	}
 }
 

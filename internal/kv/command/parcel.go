@@ -10,8 +10,8 @@ import "strconv"
 // MaxGathered is how many bytes of values a call can need whose keys lie in several partitions.
 const MaxGathered = 32 << 20
 
-var errGathered = "ERR the values of these keys have more than " + strconv.Itoa(MaxGathered>>20) +
-	" MiB, too much to be brought together: they lie in several partitions. Give the keys a common {hash tag}, or use a database that lies in one partition"
+var errGathered = "ERR these keys are in different partitions and their values exceed " + strconv.Itoa(MaxGathered>>20) +
+	" MiB in total: give the keys the same {hash tag}, or use a single-partition database (SELECT 1)"
 
 var packSpec = &Spec{
 	Name: "ringkv.pack", Arity: -2, Format: 4, Flags: ReadOnly | Internal | Inner, Scope: Keys, KeySpecs: AllKeys(1, KeyRO), Merge: MergeConcat,

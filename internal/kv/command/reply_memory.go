@@ -226,7 +226,7 @@ func (c *Context) ExecuteWithin(spec *Spec, args [][]byte, r *Reply) {
 	from := len(r.Buf)
 	if !spec.isDispensable() {
 		if c.Execute(spec, args, r); len(r.Buf) > longestWriteReply && len(r.Buf)-from > freeReply {
-			r.drop(from, "ERR the command was executed, but its reply is left out: the replies of a transaction may have "+
+			r.drop(from, "ERR the command was executed, but its reply was discarded: the replies of a transaction are limited to "+
 				strconv.Itoa(longestWriteReply>>20)+" MiB")
 		}
 		return

@@ -144,7 +144,7 @@ func (r *Router) route(dst []Part, c *Call) []Part {
 		}
 		return dst
 	}
-	c.Fail("ERR '" + c.Spec.FullName + "' is no command for a partition")
+	c.Fail("ERR '" + c.Spec.FullName + "' cannot be routed to a partition")
 	return dst
 }
 

@@ -259,6 +259,6 @@ func (s *Spec) Subcommand(name []byte) *Spec {
 
 // Differences that commands of several types have.
 const (
-	AcrossSlots   = "Atomic whatever slots the keys lie in. On the cluster port they must lie in one, else CROSSSLOT, as in Redis Cluster."
-	EachPartition = "The keys may lie in any slots. Those of one partition are dealt with at once, others a moment earlier or later; inside of MULTI all at once."
+	AcrossSlots   = "Atomic across slots. On the cluster port, keys in different slots fail with CROSSSLOT, as in Redis Cluster."
+	EachPartition = "Keys can be in any slots. Atomic within each partition, but across partitions only inside MULTI."
 )

@@ -55,17 +55,17 @@ func (t *Table) number(s *Spec) {
 // problem says what is wrong with a spec, if something is.
 func (s *Spec) problem() string {
 	if s.table != nil {
-		return "it is in another table already"
+		return "it already belongs to another table"
 	}
 	if len(s.Name) > longestName {
 		return fmt.Sprintf("its name is longer than %d bytes", longestName)
 	}
 	if _, known := groupCategories[s.Group]; !known && s.Flags&Internal == 0 {
-		return fmt.Sprintf("no category belongs to its group '%s': see groupCategories", s.Group)
+		return fmt.Sprintf("its group '%s' has no ACL category: see groupCategories", s.Group)
 	}
 	for _, k := range s.KeySpecs {
 		if k.Flags&(KeyRO|KeyRW|KeyOW|KeyRM) == 0 {
-			return "a key has none of the flags KeyRO, KeyRW, KeyOW and KeyRM, by which users get their rights"
+			return "a key has none of the flags KeyRO, KeyRW, KeyOW and KeyRM, which ACL checks need"
 		}
 	}
 	return ""

@@ -17,10 +17,10 @@ func TestAnUnsoundTableEndsTheProgram(t *testing.T) {
 	sound := spec(func(*command.Spec) {})
 	require.Equal(t, []string{"@hash", "@slow"}, command.NewTable([]*command.Spec{sound}).Lookup([]byte("NEW")).Categories())
 	for problem, family := range map[string][]*command.Spec{
-		"command: the table has 'new' twice":                          {spec(func(*command.Spec) {}), spec(func(*command.Spec) {})},
-		"command: 'new': it is in another table already":              {sound},
-		"command: 'new': no category belongs to its group 'hashes': ": {spec(func(s *command.Spec) { s.Group = "hashes" })},
-		"command: 'new': a key has none of the flags KeyRO, ":         {spec(func(s *command.Spec) { s.KeySpecs = command.OneKey(command.KeyAccess) })},
+		"command: the table has 'new' twice":                       {spec(func(*command.Spec) {}), spec(func(*command.Spec) {})},
+		"command: 'new': it already belongs to another table":      {sound},
+		"command: 'new': its group 'hashes' has no ACL category: ": {spec(func(s *command.Spec) { s.Group = "hashes" })},
+		"command: 'new': a key has none of the flags KeyRO, ":      {spec(func(s *command.Spec) { s.KeySpecs = command.OneKey(command.KeyAccess) })},
 	} {
 		func() {
 			defer func() { require.Contains(t, recover(), problem) }()

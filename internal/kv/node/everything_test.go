@@ -27,12 +27,12 @@ func TestATransactionMayConcernAllKeys(t *testing.T) {
 		{[]string{"SET " + inDatabase(1, "k") + " v", "DBSIZE"}, "*2 +OK :1"},
 		{[]string{"ringkv.swapdb 0 1"}, "*1 +OK"},
 		{[]string{"GET k", "GET " + inDatabase(1, "d"), "DBSIZE"}, "*3 $1 v $1 4 :1"},
-		{[]string{"ringkv.swapdb 0 1", "DBSIZE"}, "-ERR 'swapdb' concerns everything, and"},
+		{[]string{"ringkv.swapdb 0 1", "DBSIZE"}, "-ERR 'swapdb' affects all keys, and"},
 		// What the keys hold is brought together.
 		{[]string{"FLUSHALL"}, "*1 +OK"},
 		{[]string{"SET a 1", "SET b 2", "RENAME a c", "DBSIZE", "ringkv.flushdb", "DBSIZE", "SET d 4", "RANDOMKEY"}, "*8 +OK +OK +OK :2 +OK :0 +OK $1 d"},
 		{[]string{"MGET a b c d"}, "*1 *4 $-1 $-1 $-1 $1 4"},
-		{[]string{"RENAME d a", "FLUSHALL"}, "-ERR 'flushall' concerns everything, and"},
+		{[]string{"RENAME d a", "FLUSHALL"}, "-ERR 'flushall' affects all keys, and"},
 		{[]string{"RPUSH names a b c", "MSET w:a 3 w:b 1 w:c 2", "SORT names BY w:* GET # GET w:*", "SORT names BY w:* STORE d"}, "*4 :3 +OK *6 $1 b $1 1 $1 c $1 2 $1 a $1 3 :3"},
 		{[]string{"LRANGE d 0 -1"}, "*1 *3 $1 b $1 c $1 a"},
 	} {

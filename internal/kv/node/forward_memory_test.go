@@ -68,7 +68,7 @@ func TestRepliesOfOtherNodesAndPartitionsAreMeasuredFirst(t *testing.T) {
 	elements, _ := command.Elements([]byte(reply))
 	require.Len(t, elements, 42)
 	require.Less(t, len(reply), 18*mib)
-	require.Contains(t, reply, "\r\n-OOM no memory for this reply")
+	require.Contains(t, reply, "\r\n-OOM not enough memory for this reply")
 	require.Equal(t, ":2\r\n", string(elements[41]))
 
 	for _, s := range seats {

@@ -230,7 +230,7 @@ func TestAVolumeOfALaterVersionIsLeftAlone(t *testing.T) {
 
 	_, err = Open(Options{FS: vfs.OS{}, Dir: s.dir, Log: smallLog, Logger: slog.New(slog.DiscardHandler)})
 	require.ErrorIs(t, err, store.ErrLaterFormat)
-	require.ErrorContains(t, err, "load snapshot later.snap: restore snapshot: it has format 255, this program reads up to ")
+	require.ErrorContains(t, err, "load snapshot later.snap: restore snapshot: format 255, but this version supports up to ")
 }
 
 func TestAnIdentityOfALaterVersionIsLeftAlone(t *testing.T) {

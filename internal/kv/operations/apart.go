@@ -31,7 +31,7 @@ func writeApart(args [][]byte) *command.Steps {
 			case err == nil && ready == len(results):
 				return in(modeEach)
 			case ready > 0 && before > 0:
-				r.Error(command.UnknownResult + " this write was executed before, and a part of its answers is forgotten")
+				r.Error(command.UnknownResult + " this write was already executed, but part of its stored response has expired")
 			default: // an error, an operation that fails, or the answer to an earlier try
 				r.Buf = append(r.Buf, replies[0]...)
 			}

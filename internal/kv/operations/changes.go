@@ -111,7 +111,7 @@ func changes(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	if place != 0 { // another one answers for it
-		r.Error(command.ClusterDown + " the partition is not known here yet")
+		r.Error(command.ClusterDown + " this node does not know the partition yet")
 		return
 	}
 	after, err := strconv.ParseUint(string(args[2]), 10, 64)

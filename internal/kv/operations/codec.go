@@ -192,7 +192,7 @@ type OpResult struct {
 
 const opResultHeader = 26
 
-var errBadResult = errors.New("malformed result of an operation")
+var errBadResult = errors.New("malformed operation result")
 
 func (o *OpResult) append(r *command.Reply) {
 	var head [opResultHeader]byte
@@ -239,7 +239,7 @@ func DecodeResults(reply []byte) ([]OpResult, error) {
 func decodeStrings(reply []byte) ([][]byte, error) {
 	n, rest, ok := command.ReplyHeader(reply, '*')
 	if !ok || n < 0 || n > int64(len(rest)) {
-		return nil, fmt.Errorf("no array: %w", errBadResult)
+		return nil, fmt.Errorf("expected an array: %w", errBadResult)
 	}
 	out := make([][]byte, 0, n)
 	for range n {
@@ -251,7 +251,7 @@ func decodeStrings(reply []byte) ([][]byte, error) {
 		rest = body[length+2:]
 	}
 	if len(rest) > 0 {
-		return nil, fmt.Errorf("%d bytes follow the array: %w", len(rest), errBadResult)
+		return nil, fmt.Errorf("%d unexpected bytes after the array: %w", len(rest), errBadResult)
 	}
 	return out, nil
 }
@@ -260,7 +260,7 @@ func decodeStrings(reply []byte) ([][]byte, error) {
 func DecodeInt(reply []byte) (int64, error) {
 	n, rest, ok := command.ReplyHeader(reply, ':')
 	if !ok || len(rest) > 0 {
-		return 0, fmt.Errorf("no integer: %w", errBadResult)
+		return 0, fmt.Errorf("expected an integer: %w", errBadResult)
 	}
 	return n, nil
 }

@@ -95,7 +95,7 @@ func ScanPart(c *command.Call, at NodeCursor, next func(after uint32) (uint32, b
 		}
 		cursor, keys, ok := scanReply(part.Out.Buf)
 		if !ok {
-			c.Fail("ERR the partition's reply to 'scan' cannot be read")
+			c.Fail("ERR malformed reply to 'scan' from a partition")
 			return
 		}
 		to := at

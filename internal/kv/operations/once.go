@@ -22,7 +22,8 @@ const (
 	// errKeyReused is the error for an idempotency key that came with another write.
 	errKeyReused = "KEYREUSED the idempotency key has been used for another write"
 	// ErrOnceTooLong is the error for answers that are too long to be remembered.
-	ErrOnceTooLong = "TOOLONG the values asked for have more than 64 KiB together: with an idempotency key the answer is remembered, so ask for less"
+	ErrOnceTooLong = "TOOLONG the requested values exceed 64 KiB in total, the limit for a write with an idempotency key: request " +
+		"fewer values"
 )
 
 // Once names a write that is to be executed once, however often it is sent.

@@ -15,7 +15,7 @@ import (
 const maxResultBytes = 64 << 20
 
 // ErrResultTooLong is the error for results beyond that.
-const ErrResultTooLong = "TOOLONG the values asked for have more than 64 MiB together"
+const ErrResultTooLong = "TOOLONG the requested values exceed 64 MiB in total: request fewer values"
 
 // RINGKV.READ key [key ...]: an OpResult for each key.
 func read(c *command.Context, args [][]byte, r *command.Reply) {

@@ -40,7 +40,7 @@ const (
 )
 
 // ErrCorrupt is wrapped by errors that mean that a file is no snapshot, or damaged.
-var ErrCorrupt = errors.New("damaged, or no file of Redis or Valkey")
+var ErrCorrupt = errors.New("corrupt, or not a Redis or Valkey RDB file")
 
 // Entry is a key of a file, or a part of it. Its bytes are good until the next one.
 type Entry struct {
@@ -107,7 +107,7 @@ func NewFile(in io.Reader) (*File, error) {
 	}
 	var err error
 	if f.version, err = strconv.Atoi(string(digits)); err != nil {
-		return nil, f.fail("it does not begin with REDIS or VALKEY and a number")
+		return nil, f.fail("it does not start with REDIS or VALKEY and a version number")
 	}
 	return f, nil
 }
@@ -164,7 +164,7 @@ func (f *File) sumUp(to int) {
 func (f *File) fail(what string) error {
 	switch {
 	case errors.Is(f.err, io.EOF):
-		return fmt.Errorf("%w: it ends at byte %d, in the middle: was it copied whole?", ErrCorrupt, f.offset+int64(len(f.buf)))
+		return fmt.Errorf("%w: it is truncated at byte %d: check that it was copied completely", ErrCorrupt, f.offset+int64(len(f.buf)))
 	case f.err != nil:
 		return f.err
 	}
@@ -201,7 +201,7 @@ func (f *File) Next() (*Entry, error) {
 			f.note()
 		case opKeyMeta:
 			if f.valkey {
-				return nil, f.fail("it was written while slots moved to that server: write another one")
+				return nil, f.fail("it was written while slots were migrating to that server: create a new RDB file")
 			}
 			f.skipKeyMeta()
 		case opModuleAux:
@@ -215,7 +215,7 @@ func (f *File) Next() (*Entry, error) {
 			return f.readKey(op)
 		}
 	}
-	return nil, f.fail("an entry makes no sense")
+	return nil, f.fail("malformed entry")
 }
 
 // end checks the checksum.
@@ -228,7 +228,7 @@ func (f *File) end() error {
 	}
 	got := f.uint64()
 	if f.bad || got != 0 && got != want {
-		return f.fail("the checksum is wrong: copy the file again")
+		return f.fail("checksum mismatch: copy the file again")
 	}
 	f.summed = f.at()
 	return io.EOF
@@ -288,7 +288,7 @@ func (f *File) endValue(head []byte) (*Entry, error) {
 	f.value = append(append(f.value[:0], head...), f.buf[f.keep:f.at()]...)
 	f.entry.Value, f.keep = f.value, -1
 	if f.bad {
-		return nil, f.fail(fmt.Sprintf("the value of key %q makes no sense", f.key))
+		return nil, f.fail(fmt.Sprintf("the value of key %q is malformed", f.key))
 	}
 	return &f.entry, nil
 }

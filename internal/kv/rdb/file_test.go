@@ -91,10 +91,10 @@ func TestFilesOfRealServersAreRead(t *testing.T) {
 
 		_, err = describe(bytes.NewReader(whole[:len(whole)/2]))
 		require.ErrorIs(t, err, ErrCorrupt)
-		require.ErrorContains(t, err, "was it copied whole?")
+		require.ErrorContains(t, err, "check that it was copied completely")
 		whole[len(whole)-1] ^= 1
 		_, err = describe(bytes.NewReader(whole))
-		require.ErrorContains(t, err, "the checksum is wrong")
+		require.ErrorContains(t, err, "checksum mismatch")
 	}
 }
 

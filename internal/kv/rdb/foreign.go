@@ -91,7 +91,7 @@ func (f *File) readForeign(id byte) (*Entry, error) {
 		return nil, f.unknown(id)
 	}
 	if f.bad {
-		return nil, f.fail("the " + e.Foreign + " makes no sense")
+		return nil, f.fail("the " + e.Foreign + " is malformed")
 	}
 	return e, nil
 }
@@ -170,7 +170,7 @@ func (f *File) readStream(id byte) (*Entry, error) {
 	f.entry.Longest = f.skipStreamPacks()
 	f.skipStreamState(id)
 	if f.entry.Value, f.keep = f.buf[f.keep:f.at():f.at()], -1; f.bad { // not copied, since it can be large
-		return nil, f.fail(fmt.Sprintf("the value of key %q makes no sense", f.key))
+		return nil, f.fail(fmt.Sprintf("the value of key %q is malformed", f.key))
 	}
 	return &f.entry, nil
 }
@@ -257,4 +257,4 @@ func (f *File) unknown(id byte) error {
 }
 
 // ErrUnknownType is wrapped by the error for a file with a type from a newer server.
-var ErrUnknownType = errors.New("this build does not know it, and reads files up to Redis 8.8 and Valkey 9.1")
+var ErrUnknownType = errors.New("unsupported type: this version reads files up to Redis 8.8 and Valkey 9.1")

@@ -158,7 +158,7 @@ func TestATransactionWritesEvenIfItsReadsDoNotFit(t *testing.T) {
 	elements, _ := command.Elements([]byte(reply))
 	require.Len(t, elements, 203)
 	require.Greater(t, len(elements[1]), mib)
-	require.Regexp(t, `^-OOM no memory for this reply`, string(elements[200]))
+	require.Regexp(t, `^-OOM not enough memory for this reply`, string(elements[200]))
 	require.Equal(t, ":2\r\n$1\r\n2\r\n", string(elements[201])+string(elements[202]))
 	b.requireReleased(t)
 }

@@ -37,7 +37,7 @@ func (l *Layout) Set(text string) error {
 			return nil
 		}
 	}
-	return errors.New("want Spread or Whole")
+	return errors.New("must be Spread or Whole")
 }
 
 // Type is that of the value of a flag.

@@ -210,7 +210,7 @@ func TestAChangeOfElementsWithAnIdempotencyKeyIsExecutedOnce(t *testing.T) {
 	require.NoError(t, err)
 	take.ReturnElements, take.IdempotencyKey = true, "3"
 	_, err = s.kv.DeleteElements(ctx, take)
-	require.ErrorContains(t, err, "ask for less")
+	require.ErrorContains(t, err, "request fewer values")
 	take.IdempotencyKey = ""
 	got, err := s.kv.DeleteElements(ctx, take)
 	require.NoError(t, err)

@@ -68,7 +68,7 @@ func (s *Store) EachDocument(shelf Shelf) iter.Seq2[string, []byte] {
 // It needs the lock for writing.
 func (s *Store) PutDocument(shelf Shelf, name string, document []byte) {
 	if len(document) > MaxAnnexBytes {
-		panic("store: a document is too long for the annex")
+		panic("store: metadata entry is too long")
 	}
 	s.annex.put(shelf, name, slices.Clone(document))
 }
@@ -141,15 +141,16 @@ func (a *annex) load(in *summingReader) error {
 	for n := uint64(0); n < count; n++ {
 		h, err := in.next(annexHeader)
 		if err != nil {
-			return fmt.Errorf("document %d of %d: %w", n+1, count, err)
+			return fmt.Errorf("metadata entry %d of %d: %w", n+1, count, err)
 		}
 		shelf, name, length := Shelf(h[0]), binary.LittleEndian.Uint32(h[1:]), binary.LittleEndian.Uint32(h[5:])
 		if shelf == 0 || shelf > lastShelf || name > MaxAnnexBytes || length > MaxAnnexBytes {
-			return fmt.Errorf("document %d of %d is on shelf %d, with a name of %d bytes, and has %d: %w", n+1, count, shelf, name, length, ErrCorrupt)
+			return fmt.Errorf("metadata entry %d of %d has namespace %d, a name of %d bytes and a value of %d bytes: %w",
+				n+1, count, shelf, name, length, ErrCorrupt)
 		}
 		b, err := in.next(int(name) + int(length))
 		if err != nil {
-			return fmt.Errorf("document %d of %d: %w", n+1, count, err)
+			return fmt.Errorf("metadata entry %d of %d: %w", n+1, count, err)
 		}
 		a.put(shelf, string(b[:name]), append([]byte{}, b[name:]...))
 	}

@@ -84,7 +84,7 @@ func (s *Store) Answer(id RequestID, now int64) (asked Fingerprint, answer []byt
 // has up to MaxAnswerBytes. It needs the lock for writing.
 func (s *Store) Remember(id RequestID, asked Fingerprint, answer []byte, expireAt, now int64) {
 	if len(answer) > MaxAnswerBytes {
-		panic("store: an answer is too long to be remembered")
+		panic("store: idempotency record is too long")
 	}
 	for s.answers.count > 0 && (s.answers.oldest().expireAt() < now || s.answers.size+answerCost+len(answer) > AnswersBytes) {
 		s.answers.forgetOldest()

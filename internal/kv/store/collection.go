@@ -124,16 +124,16 @@ var possibleTrees = map[Kind][]uint8{Hash: {0, 1, 2}, List: {0, 1}, Set: {0, 1},
 func checkCollection(kind Kind, b []byte) error {
 	switch {
 	case len(b) == 0:
-		return errors.New("a collection without a beginning")
+		return errors.New("collection has no header")
 	case !slices.Contains(possibleTrees[kind], b[0]&treesMask):
-		return errors.New("a collection with a wrong number of trees")
+		return errors.New("collection has the wrong number of trees")
 	}
 	head := 1 + int(b[0]&treesMask)*rootBytes
 	if b[0]&dueFlag != 0 {
 		head += 8
 	}
 	if len(b) < head || !areSound(kind, 0, b[head:]) || kind == Stream && len(b) == head {
-		return errors.New("a collection whose elements make no sense")
+		return errors.New("collection has malformed elements")
 	}
 	return nil
 }

@@ -82,6 +82,6 @@ func TestASnapshotOfALaterFormatIsRefusedWithAdvice(t *testing.T) {
 	b = binary.LittleEndian.AppendUint32(b[:len(b)-4], crc32.Checksum(b[:len(b)-4], castagnoli))
 	err := New(1).Restore(bytes.NewReader(b))
 	require.ErrorIs(t, err, ErrLaterFormat)
-	require.ErrorContains(t, err, fmt.Sprintf("it has format %d, this program reads up to %d: use the kvnode that wrote it, or a newer one", snapshotFormat+1, snapshotFormat))
+	require.ErrorContains(t, err, fmt.Sprintf("format %d, but this version supports up to %d: use the kvnode version that wrote it, or a newer one", snapshotFormat+1, snapshotFormat))
 	require.NotErrorIs(t, err, ErrCorrupt, "it is not damaged")
 }

@@ -151,10 +151,10 @@ func (x *nodes) bytes() int64 {
 type frozenNodes [][][]byte
 
 func (f frozenNodes) Node(id uint32) []byte { return f[id/pageNodes][id%pageNodes] }
-func (frozenNodes) Edit(uint32) []byte      { panic("store: a snapshot is not changed") }
-func (frozenNodes) Put(uint32, []byte)      { panic("store: a snapshot is not changed") }
-func (frozenNodes) New([]byte, bool) uint32 { panic("store: a snapshot is not changed") }
-func (frozenNodes) Free(uint32)             { panic("store: a snapshot is not changed") }
+func (frozenNodes) Edit(uint32) []byte      { panic("store: a snapshot is read-only") }
+func (frozenNodes) Put(uint32, []byte)      { panic("store: a snapshot is read-only") }
+func (frozenNodes) New([]byte, bool) uint32 { panic("store: a snapshot is read-only") }
+func (frozenNodes) Free(uint32)             { panic("store: a snapshot is read-only") }
 
 func (x *nodes) freeze() frozenNodes { return slices.Clone(x.bodies) }
 

@@ -40,7 +40,7 @@ func (s *Store) Pack(keys [][]byte) []byte {
 func (s *Store) Unpack(parcel []byte) error {
 	in, err := openSnapshot(bytes.NewReader(parcel))
 	if err != nil {
-		return fmt.Errorf("read a parcel: %w", err)
+		return fmt.Errorf("read exported values: %w", err)
 	}
 	return in.eachItem(func(it *storedItem) error {
 		s.revision++

@@ -92,7 +92,7 @@ func (r *Record) Each(f func(element []byte) error) error {
 	r.trees-- // the other tree has the same elements in another order
 	return r.in.eachPiece(func(b tree.Elements) error {
 		if !areSound(r.Kind, 0, b) {
-			return fmt.Errorf("elements that make no sense: %w", ErrCorrupt)
+			return fmt.Errorf("malformed elements: %w", ErrCorrupt)
 		}
 		return eachElement(b, f)
 	})

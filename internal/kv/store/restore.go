@@ -19,7 +19,7 @@ var ErrCorrupt = errors.New("corrupt snapshot")
 
 // ErrLaterFormat is wrapped by errors of Restore that mean that a later version of
 // the program wrote the snapshot. It is not damaged.
-var ErrLaterFormat = errors.New("use the kvnode that wrote it, or a newer one")
+var ErrLaterFormat = errors.New("use the kvnode version that wrote it, or a newer one")
 
 // Restore replaces the content, seed and revision by those of a snapshot, which
 // must be all that the reader has. Everything is checked and no length is
@@ -109,15 +109,15 @@ func openSnapshot(src io.Reader) (*openedSnapshot, error) {
 		return nil, err
 	}
 	if string(head[:8]) != snapshotMagic {
-		return nil, fmt.Errorf("it does not begin with %s: %w", snapshotMagic, ErrCorrupt)
+		return nil, fmt.Errorf("missing %s signature: %w", snapshotMagic, ErrCorrupt)
 	}
 	in.format, in.gone = binary.LittleEndian.Uint32(head[8:]), binary.LittleEndian.Uint32(head[12:])
 	in.seed, in.revision, in.count = binary.LittleEndian.Uint64(head[16:]), binary.LittleEndian.Uint64(head[24:]), binary.LittleEndian.Uint64(head[32:])
 	switch {
 	case in.format < 1:
-		return nil, fmt.Errorf("it has format %d: %w", in.format, ErrCorrupt)
+		return nil, fmt.Errorf("invalid format %d: %w", in.format, ErrCorrupt)
 	case in.format > snapshotFormat:
-		return nil, fmt.Errorf("it has format %d, this program reads up to %d: %w", in.format, snapshotFormat, ErrLaterFormat)
+		return nil, fmt.Errorf("format %d, but this version supports up to %d: %w", in.format, snapshotFormat, ErrLaterFormat)
 	case in.revision > versionMask:
 		return nil, fmt.Errorf("revision %d: %w", in.revision, ErrCorrupt)
 	}
@@ -149,10 +149,10 @@ func (in *openedSnapshot) end() error {
 		return err
 	}
 	if got := binary.LittleEndian.Uint32(tail); got != want {
-		return fmt.Errorf("checksum %08x, the content has %08x: %w", got, want, ErrCorrupt)
+		return fmt.Errorf("stored checksum %08x does not match computed checksum %08x: %w", got, want, ErrCorrupt)
 	}
 	if _, err := in.r.ReadByte(); err != io.EOF {
-		return fmt.Errorf("bytes follow its end at %d: %w", in.n, ErrCorrupt)
+		return fmt.Errorf("unexpected data after the end, at byte %d: %w", in.n, ErrCorrupt)
 	}
 	return nil
 }
@@ -162,7 +162,7 @@ func (s *Store) loadGone(in *openedSnapshot) error {
 		return nil
 	}
 	if in.gone != goneBuckets {
-		return fmt.Errorf("%d buckets of deleted keys, this version has %d: %w", in.gone, goneBuckets, ErrCorrupt)
+		return fmt.Errorf("%d buckets of deleted keys, expected %d: %w", in.gone, goneBuckets, ErrCorrupt)
 	}
 	b, err := in.next(8 * goneBuckets)
 	if err != nil {
@@ -238,7 +238,7 @@ func (in *openedSnapshot) item(it *storedItem) error {
 // something in it, expires.
 func (s *Store) add(in *openedSnapshot, it *storedItem, shift int64) error {
 	if _, there := s.Get(it.key); there {
-		return fmt.Errorf("a key comes twice: %w", ErrCorrupt)
+		return fmt.Errorf("duplicate key: %w", ErrCorrupt)
 	}
 	return s.place(in, it, shift)
 }
@@ -261,7 +261,7 @@ func (s *Store) place(in *openedSnapshot, it *storedItem, shift int64) error {
 			return err
 		}
 		if t.Count != root.Count {
-			return fmt.Errorf("a collection has %d elements, not %d: %w", t.Count, root.Count, ErrCorrupt)
+			return fmt.Errorf("collection has %d elements, expected %d: %w", t.Count, root.Count, ErrCorrupt)
 		}
 		c.Trees[i] = t.Root
 	}
@@ -297,7 +297,7 @@ func (in *openedSnapshot) fillTree(t *tree.Tree, kind Kind, n int, shift int64) 
 	var before, key []byte
 	return in.eachPiece(func(b tree.Elements) error {
 		if !areSound(kind, n, b) {
-			return fmt.Errorf("elements that make no sense: %w", ErrCorrupt)
+			return fmt.Errorf("malformed elements: %w", ErrCorrupt)
 		}
 		shiftFields(kind, n, b, shift)
 		for offset := 0; offset < len(b); {
@@ -312,11 +312,11 @@ func (in *openedSnapshot) fillTree(t *tree.Tree, kind Kind, n int, shift int64) 
 			case !inOrder:
 				p, there := t.Seek(key)
 				if there {
-					return fmt.Errorf("an element comes twice: %w", ErrCorrupt)
+					return fmt.Errorf("duplicate element: %w", ErrCorrupt)
 				}
 				t.Insert(&p, element)
 			case t.Count > 0 && bytes.Compare(before, key) >= 0:
-				return fmt.Errorf("elements that are not in their order: %w", ErrCorrupt)
+				return fmt.Errorf("elements are out of order: %w", ErrCorrupt)
 			default:
 				t.Append(element)
 			}
@@ -336,19 +336,19 @@ func (m *answers) load(in *summingReader) error {
 	for n := uint64(0); n < count; n++ {
 		h, err := in.next(answerHeader)
 		if err != nil {
-			return fmt.Errorf("answer %d of %d: %w", n+1, count, err)
+			return fmt.Errorf("idempotency record %d of %d: %w", n+1, count, err)
 		}
 		a := storedAnswer(h)
 		id, asked, expireAt, size := a.id(), a.fingerprint(), a.expireAt(), a.size()-answerHeader
 		switch {
 		case expireAt < 0:
-			return fmt.Errorf("answer %d of %d expires at %d: %w", n+1, count, expireAt, ErrCorrupt)
+			return fmt.Errorf("idempotency record %d of %d has invalid expiry time %d: %w", n+1, count, expireAt, ErrCorrupt)
 		case size > MaxAnswerBytes || m.size+answerCost+size > AnswersBytes:
-			return fmt.Errorf("answer %d of %d is longer than there is room for: %w", n+1, count, ErrCorrupt)
+			return fmt.Errorf("idempotency record %d of %d is too long: %w", n+1, count, ErrCorrupt)
 		}
 		answer, err := in.next(size)
 		if err != nil {
-			return fmt.Errorf("answer %d of %d: %w", n+1, count, err)
+			return fmt.Errorf("idempotency record %d of %d: %w", n+1, count, err)
 		}
 		m.add(id, asked, answer, expireAt)
 	}
@@ -377,7 +377,7 @@ func (s *summingReader) next(n int) ([]byte, error) {
 		read, err := io.ReadFull(s.r, s.buf[from:])
 		s.n += int64(read)
 		if err == io.EOF || err == io.ErrUnexpectedEOF {
-			return nil, fmt.Errorf("it ends at byte %d: %w", s.n, ErrCorrupt)
+			return nil, fmt.Errorf("truncated at byte %d: %w", s.n, ErrCorrupt)
 		}
 		if err != nil {
 			return nil, err

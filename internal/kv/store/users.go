@@ -28,7 +28,7 @@ func (s *Store) Users() (revision uint64, document []byte) {
 // and with up to MaxUsersBytes. It needs the lock for writing.
 func (s *Store) SetUsers(revision uint64, document []byte) {
 	if revision == 0 || len(document) > MaxUsersBytes {
-		panic("store: users without a revision, or too many")
+		panic("store: user list has no revision or is too large")
 	}
 	s.users = users{revision: revision, document: append([]byte(nil), document...)}
 }
@@ -55,7 +55,7 @@ func (u *users) load(in *summingReader) error {
 	}
 	revision, length := binary.LittleEndian.Uint64(head), binary.LittleEndian.Uint32(head[8:])
 	if revision == 0 && length > 0 || length > MaxUsersBytes {
-		return fmt.Errorf("users of revision %d in %d bytes: %w", revision, length, ErrCorrupt)
+		return fmt.Errorf("user list with revision %d and %d bytes: %w", revision, length, ErrCorrupt)
 	}
 	document, err := in.next(int(length))
 	if err != nil {

@@ -45,7 +45,7 @@ func (p *peer) dialLoop(ctx context.Context, address string) {
 				pause = t.RetryMin
 			}
 			if ctx.Err() == nil {
-				p.t.config.Logger.Info("connection to peer broke", "peer", p.id.Short(), "address", target, "error", err)
+				p.t.config.Logger.Info("lost connection to peer", "peer", p.id.Short(), "address", target, "error", err)
 			}
 		}
 		wait := time.NewTimer(pause/2 + rand.N(pause/2+1))
@@ -81,7 +81,7 @@ const maxHandshakeBytes = 16 << 10
 // hands.
 func (p *peer) dial(ctx context.Context, target, address string) (*outStream, error) {
 	if p.t.config.ClusterID() == "" {
-		return nil, errors.New("this node belongs to no cluster yet")
+		return nil, errors.New("this node is not part of a cluster yet")
 	}
 	conn, err := p.t.connect(ctx, target)
 	if err != nil {
@@ -104,7 +104,7 @@ func (p *peer) dial(ctx context.Context, target, address string) (*outStream, er
 func (t *Transport) connect(ctx context.Context, target string) (net.Conn, error) {
 	if t.config.TLS == nil {
 		if t.requiresTLS() {
-			return nil, errors.New("the cluster requires TLS between nodes, and this one was started without a certificate")
+			return nil, errors.New("the cluster requires TLS between nodes, but this node was started without a certificate")
 		}
 		return t.connectPlain(ctx, target)
 	}
@@ -147,7 +147,7 @@ func (p *peer) shakeHands(conn net.Conn, address string) (*outStream, error) {
 	h := resp.Header
 	switch {
 	case !strings.EqualFold(h.Get("Upgrade"), upgradeName) || h.Get(headerProtocol) != protocolVersion || !isSession(h.Get(headerSession)):
-		return nil, errors.New("the answer is not that of a peer")
+		return nil, errors.New("the response is not from a ringkv peer port")
 	case h.Get(headerFrom) != string(p.id):
 		return nil, refuse(http.StatusMisdirectedRequest, "expected node %s, but %.40q answered", p.id.Short(), h.Get(headerFrom))
 	}

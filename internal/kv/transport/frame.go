@@ -97,7 +97,7 @@ type frameHeader struct {
 
 func parseFrameHeader(h []byte) (frameHeader, error) {
 	if got, want := crc32.Checksum(h[:16], castagnoli), binary.LittleEndian.Uint32(h[16:]); got != want {
-		return frameHeader{}, malformed("frame header has checksum %08x, says %08x", got, want)
+		return frameHeader{}, malformed("frame header has checksum %08x, expected %08x", got, want)
 	}
 	f := frameHeader{typ: frameType(h[8]), crc: binary.LittleEndian.Uint32(h[12:])}
 	length, count := binary.LittleEndian.Uint32(h[0:]), binary.LittleEndian.Uint32(h[4:])
@@ -105,7 +105,7 @@ func parseFrameHeader(h []byte) (frameHeader, error) {
 	case h[9]|h[10]|h[11] != 0 || f.typ == 0 || f.typ >= frameTypes:
 		return frameHeader{}, malformed("frame of unknown type %d", binary.LittleEndian.Uint32(h[8:]))
 	case length > f.typ.maxBytes():
-		return frameHeader{}, malformed("frame of type %d with %d bytes: more than %d", f.typ, length, f.typ.maxBytes())
+		return frameHeader{}, malformed("frame of type %d has %d bytes, the limit is %d", f.typ, length, f.typ.maxBytes())
 	case count > maxFrameRecords || count > length:
 		return frameHeader{}, malformed("frame of %d bytes with %d records", length, count)
 	}
@@ -145,7 +145,7 @@ func (fr *frameReader) next() (frameHeader, []byte, error) {
 		return frameHeader{}, nil, err
 	}
 	if got := crc32.Checksum(payload, castagnoli); got != f.crc {
-		return frameHeader{}, nil, malformed("frame of %d bytes has checksum %08x, says %08x", f.length, got, f.crc)
+		return frameHeader{}, nil, malformed("frame of %d bytes has checksum %08x, expected %08x", f.length, got, f.crc)
 	}
 	return f, payload, nil
 }

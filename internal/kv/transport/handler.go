@@ -16,13 +16,13 @@ var (
 	// it. Nothing left this node.
 	ErrNotConnected = errors.New("not connected to the peer")
 	// ErrQueueFull: the queue for that peer has no room. Nothing left this node.
-	ErrQueueFull = errors.New("the queue for the peer is full")
+	ErrQueueFull = errors.New("the peer's send queue is full")
 	// ErrTooLarge: the request is larger than MaxRecordBytes. Nothing left this
 	// node, and nothing ever will.
 	ErrTooLarge = errors.New("too large to send to a peer")
 	// ErrBusy: as many snapshots as allowed are under way, here or at the
 	// receiver. Try again later, with a fresh snapshot.
-	ErrBusy = errors.New("too many snapshots under way")
+	ErrBusy = errors.New("too many snapshot transfers in progress")
 	// ErrClosed: the transport was closed.
 	ErrClosed = errors.New("the transport is closed")
 )

@@ -100,7 +100,8 @@ func (t *Transport) checkIdentities(h http.Header) (cluster.NodeID, *refusal) {
 	theirs, ours := h.Get(headerCluster), t.config.ClusterID()
 	switch {
 	case !offers(h.Get(headerProtocol), protocolVersion):
-		return "", refuse(http.StatusUpgradeRequired, "peer protocol %.16q is not spoken here: this node speaks %s; upgrade the older one of the two", h.Get(headerProtocol), protocolVersion)
+		return "", refuse(http.StatusUpgradeRequired, "unsupported peer protocol %.16q: this node uses %s; upgrade the older of "+
+			"the two nodes", h.Get(headerProtocol), protocolVersion)
 	case !isNodeID(from) || !isNodeID(to):
 		return "", refuse(http.StatusBadRequest, "%s and %s must be node IDs", headerFrom, headerTo)
 	case to != t.config.Self:
@@ -108,7 +109,7 @@ func (t *Transport) checkIdentities(h http.Header) (cluster.NodeID, *refusal) {
 	case from == t.config.Self:
 		return from, refuse(http.StatusMisdirectedRequest, "node %s dialed itself, or its volume was copied", from.Short())
 	case ours == "":
-		return from, refuse(http.StatusForbidden, "this node belongs to no cluster yet")
+		return from, refuse(http.StatusForbidden, "this node is not part of a cluster yet")
 	case theirs != ours:
 		return from, refuse(http.StatusForbidden, "this node belongs to cluster %s, not to %.32q", ours, theirs)
 	case t.ctx.Err() != nil:
@@ -121,7 +122,7 @@ func (t *Transport) checkIdentities(h http.Header) (cluster.NodeID, *refusal) {
 func (t *Transport) answerRefusal(w http.ResponseWriter, r *http.Request, from cluster.NodeID, why *refusal) {
 	t.refused.Add(1)
 	if due, held := t.complaints.due(why.reason); due && t.ctx.Err() == nil {
-		t.config.Logger.Warn("peer refused", "path", r.URL.Path, "peer", from.Short(), "address", r.RemoteAddr,
+		t.config.Logger.Warn("rejected a peer connection", "path", r.URL.Path, "peer", from.Short(), "address", r.RemoteAddr,
 			"status", why.status, "reason", why.reason, "unreported", held)
 	}
 	http.Error(w, why.reason, why.status)

@@ -55,7 +55,7 @@ func TestStrangersAreRefusedInClearWords(t *testing.T) {
 		words     string
 	}{
 		"another cluster":        {"fedcba9876543210", nodeID(2), "this node belongs to cluster fedcba9876543210, not to"},
-		"no cluster yet":         {"", nodeID(2), "this node belongs to no cluster yet"},
+		"no cluster yet":         {"", nodeID(2), "this node is not part of a cluster yet"},
 		"another node's address": {testCluster, nodeID(3), "expected node 00000003, but this is 00000002"},
 	} {
 		t.Run(name, func(t *testing.T) {

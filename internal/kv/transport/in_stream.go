@@ -29,7 +29,7 @@ type inStream struct {
 // serveStream answers GET /peer/stream.
 func (t *Transport) serveStream(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet || !strings.EqualFold(r.Header.Get("Upgrade"), upgradeName) {
-		t.answerRefusal(w, r, "", refuse(http.StatusBadRequest, "%s wants GET with Upgrade: %s", streamPath, upgradeName))
+		t.answerRefusal(w, r, "", refuse(http.StatusBadRequest, "%s requires GET with Upgrade: %s", streamPath, upgradeName))
 		return
 	}
 	from, why := t.checkIntroduction(r.Header)
@@ -48,12 +48,12 @@ func (t *Transport) serveStream(w http.ResponseWriter, r *http.Request) {
 	}
 	defer t.leave(p)
 	if !p.isLatest(from) {
-		t.answerRefusal(w, r, from.node, refuse(http.StatusConflict, "there is a later attempt"))
+		t.answerRefusal(w, r, from.node, refuse(http.StatusConflict, "superseded by a newer connection attempt"))
 		return
 	}
 	conn, rw, err := http.NewResponseController(w).Hijack()
 	if err != nil {
-		t.answerRefusal(w, r, from.node, refuse(http.StatusBadRequest, "the connection cannot be taken over: %v", err))
+		t.answerRefusal(w, r, from.node, refuse(http.StatusBadRequest, "cannot hijack the connection: %v", err))
 		return
 	}
 	defer conn.Close()
@@ -72,11 +72,12 @@ func (t *Transport) enter(from cluster.NodeID) (*peer, *refusal) {
 	if p := t.peers[from]; p != nil {
 		var inside int
 		if inside, named = p.connections(); inside >= maxInside {
-			return nil, refuse(http.StatusServiceUnavailable, "there are %d connections from this node already", inside)
+			return nil, refuse(http.StatusServiceUnavailable, "too many connections (%d) from this node", inside)
 		}
 	}
 	if !named && t.strangersLocked() >= t.config.Limits.Streams {
-		return nil, refuse(http.StatusServiceUnavailable, "there are %d connections already from nodes that are not in this node's cluster map", t.config.Limits.Streams)
+		return nil, refuse(http.StatusServiceUnavailable, "too many connections (%d) from nodes that are not in this node's cluster map",
+			t.config.Limits.Streams)
 	}
 	t.streams++
 	p := t.peerLocked(from)
@@ -128,7 +129,7 @@ func (s *inStream) run(r *bufio.Reader) {
 	switch {
 	case errors.Is(err, errMalformed):
 		s.p.counters.malformed.Add(1)
-		log.Warn("connection from peer cut", "error", err)
+		log.Warn("closed connection from peer after a protocol error", "error", err)
 	case t.ctx.Err() == nil:
 		log.Info("connection from peer ended", "error", err)
 	}

@@ -17,7 +17,7 @@ import (
 func appendLeading(dst []byte, news []cluster.Leadership) ([]byte, error) {
 	b, err := json.Marshal(news)
 	if err != nil {
-		return dst, fmt.Errorf("encode news of leaders: %w", err)
+		return dst, fmt.Errorf("encode leader announcements: %w", err)
 	}
 	return appendBytes(dst, b), nil
 }
@@ -29,16 +29,16 @@ func decodeLeading(payload []byte, count int) ([]cluster.Leadership, error) {
 	for i := range count {
 		b := c.bytes()
 		if c.bad {
-			return nil, malformed("news %d of %d", i, count)
+			return nil, malformed("leader announcement %d of %d", i, count)
 		}
 		var news []cluster.Leadership
 		if err := json.Unmarshal(b, &news); err != nil {
-			return nil, fmt.Errorf("%w: news %d of %d: %w", errMalformed, i, count, err)
+			return nil, fmt.Errorf("%w: leader announcement %d of %d: %w", errMalformed, i, count, err)
 		}
 		all = append(all, news...)
 	}
 	if len(c.b) > 0 {
-		return nil, malformed("%d bytes after %d news", len(c.b), count)
+		return nil, malformed("%d bytes after %d leader announcements", len(c.b), count)
 	}
 	return all, nil
 }

@@ -86,7 +86,7 @@ func (s *sorter) sort(conn net.Conn) {
 	if !stop() || err != nil {
 		conn.Close()
 		if due, held := s.complaints.due("handshake"); err != nil && due && s.ctx.Err() == nil && !errors.Is(err, errSilent) {
-			s.logger.Warn("refused at the peer port", "address", conn.RemoteAddr(), "reason", err, "unreported", held)
+			s.logger.Warn("rejected a connection on the peer port", "address", conn.RemoteAddr(), "reason", err, "unreported", held)
 		}
 		return
 	}
@@ -94,7 +94,7 @@ func (s *sorter) sort(conn net.Conn) {
 }
 
 // errSilent: nothing was said. Probes of a port do that.
-var errSilent = errors.New("nothing was said")
+var errSilent = errors.New("the client sent no data")
 
 func (s *sorter) greet(conn net.Conn) (net.Conn, error) {
 	if err := conn.SetDeadline(time.Now().Add(greetingTimeout)); err != nil {

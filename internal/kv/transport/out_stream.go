@@ -54,14 +54,14 @@ func (s *outStream) listen() error {
 	header := make([]byte, frameHeaderBytes)
 	for {
 		if _, err := io.ReadFull(s.r, header); err != nil {
-			return fmt.Errorf("listen: %w", err)
+			return fmt.Errorf("receive: %w", err)
 		}
 		f, err := parseFrameHeader(header)
 		if err != nil {
 			return err
 		}
 		if f.typ != frameBeat {
-			return malformed("frame of type %d on the way back", f.typ)
+			return malformed("unexpected frame of type %d on an outgoing stream", f.typ)
 		}
 	}
 }

@@ -342,7 +342,7 @@ const newsPerRecord = 128
 func (p *peer) sendLeading(news []cluster.Leadership) {
 	for part := range slices.Chunk(news, newsPerRecord) {
 		if err := p.queueLeading(part); err != nil {
-			p.t.config.Logger.Error("news of leaders not sent", "error", err)
+			p.t.config.Logger.Error("failed to send leader announcements", "error", err)
 			return
 		}
 	}

@@ -51,7 +51,7 @@ func newSnapshotEncoder(h *SnapshotHeader, body io.Reader, pace func(n int) erro
 		return nil, fmt.Errorf("encode the snapshot header: %w", err)
 	}
 	if len(b) > maxSnapshotHeaderBytes {
-		return nil, fmt.Errorf("the snapshot header takes %d bytes: %w", len(b), ErrTooLarge)
+		return nil, fmt.Errorf("the snapshot header has %d bytes: %w", len(b), ErrTooLarge)
 	}
 	e := &snapshotEncoder{body: body, chunk: make([]byte, snapshotPrefixBytes+snapshotChunkBytes), pace: pace}
 	e.rest = append(appendPrefix(nil, b), b...)
@@ -204,7 +204,7 @@ func (d *snapshotDecoder) next() error {
 
 func (d *snapshotDecoder) end(size uint64, total uint32) error {
 	if size != d.size || total != d.total {
-		return malformed("the snapshot has %d bytes with checksum %08x, its end says %d and %08x", d.size, d.total, size, total)
+		return malformed("the snapshot has %d bytes with checksum %08x, but its trailer says %d and %08x", d.size, d.total, size, total)
 	}
 	return io.EOF
 }

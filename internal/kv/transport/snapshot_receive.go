@@ -30,14 +30,14 @@ func (t *Transport) serveSnapshot(w http.ResponseWriter, r *http.Request) {
 	case t.receiving <- struct{}{}:
 		defer func() { <-t.receiving }()
 	default:
-		http.Error(w, "this node receives as many snapshots as it may: try again later", http.StatusTooManyRequests)
+		http.Error(w, "this node is receiving too many snapshots: try again later", http.StatusTooManyRequests)
 		return
 	}
 	began := time.Now()
 	defer func() { t.snapshots.receivedIn.Add(int64(time.Since(began))) }()
 	if err := t.receiveSnapshot(w, r, from.node); err != nil {
 		t.snapshots.receiveFailed.Add(1)
-		t.config.Logger.Warn("snapshot not taken", "peer", from.node.Short(), "error", err)
+		t.config.Logger.Warn("rejected a snapshot", "peer", from.node.Short(), "error", err)
 		t.answerFailure(w, r, err)
 		return
 	}
@@ -77,7 +77,7 @@ func (t *Transport) receiveSnapshot(w http.ResponseWriter, r *http.Request, from
 	}
 	// A handler that knows the size by itself may stop right before the end.
 	if n, err := stream.Read(make([]byte, 1)); n > 0 || !errors.Is(err, io.EOF) {
-		return fmt.Errorf("the snapshot was not read to a good end: %w", err)
+		return fmt.Errorf("the snapshot was not read completely: %w", err)
 	}
 	return nil
 }

@@ -47,7 +47,7 @@ func (t *Transport) SendSnapshot(ctx context.Context, to cluster.NodeID, header 
 	case t.sending <- struct{}{}:
 		defer func() { <-t.sending }()
 	default:
-		return fmt.Errorf("snapshot of partition %d for %s: %w here", header.Partition, to.Short(), ErrBusy)
+		return fmt.Errorf("snapshot of partition %d for %s: %w on this node", header.Partition, to.Short(), ErrBusy)
 	}
 	if err := t.sendSnapshot(ctx, to, &header, body); err != nil {
 		t.snapshots.sendFailed.Add(1)
@@ -120,7 +120,7 @@ type lentReader struct {
 	r  io.Reader // nil once taken back
 }
 
-var errTakenBack = errors.New("the request is over")
+var errTakenBack = errors.New("the request has ended")
 
 // Read implements io.Reader.
 func (l *lentReader) Read(p []byte) (int, error) {

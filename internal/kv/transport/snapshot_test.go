@@ -68,7 +68,7 @@ func TestSnapshotThatWasNotReadToItsEndFails(t *testing.T) {
 	}
 	b.onSnapshot(read(999))
 	err := a.SendSnapshot(t.Context(), b.id, testHeader, bytes.NewReader(make([]byte, 1000)))
-	require.ErrorContains(t, err, "not read to a good end")
+	require.ErrorContains(t, err, "not read completely")
 	b.onSnapshot(read(1000)) // all bytes, but not the io.EOF
 	require.NoError(t, a.SendSnapshot(t.Context(), b.id, testHeader, bytes.NewReader(make([]byte, 1000))))
 }

@@ -14,7 +14,7 @@ func TestALockSaysWhyItWasRefused(t *testing.T) {
 	lock, err := OS{}.Lock(name)
 	require.NoError(t, err)
 	_, err = OS{}.Lock(name)
-	require.ErrorContains(t, err, "another process uses "+dir)
+	require.ErrorContains(t, err, "another process is using "+dir)
 	require.NoError(t, lock.Close())
 
 	_, err = OS{}.Lock(filepath.Join(dir, "none", "LOCK"))

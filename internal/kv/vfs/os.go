@@ -74,7 +74,7 @@ func (OS) Lock(name string) (io.Closer, error) {
 	if err != nil {
 		_ = f.Close() // the lock was refused, and that is the error to tell
 		if errors.Is(err, unix.EWOULDBLOCK) {
-			return nil, fmt.Errorf("another process uses %s: %w", filepath.Dir(name), err)
+			return nil, fmt.Errorf("another process is using %s: %w", filepath.Dir(name), err)
 		}
 		return nil, fmt.Errorf("lock %s: %w", name, err)
 	}

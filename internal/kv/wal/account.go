@@ -29,7 +29,7 @@ func (a *account) begin(s *segmentScan, oldest bool) {
 	a.scan, a.oldest = s, oldest
 	switch {
 	case s.header == nil: // nobody knows what was in it; the next record may tell
-		a.bad(Damage{Segment: s.number, Bytes: recordsStart, Reason: "no copy of the segment's header can be read"})
+		a.bad(Damage{Segment: s.number, Bytes: recordsStart, Reason: "both copies of the segment header are unreadable"})
 	case oldest:
 		a.serial, a.started = s.header.firstSerial, true
 	}
@@ -67,7 +67,7 @@ func (a *account) reach(serial uint32, at Place) {
 		return
 	}
 	if !a.open {
-		a.bad(Damage{Segment: at.Segment, Offset: at.Offset, Reason: "records are missing before this place"})
+		a.bad(Damage{Segment: at.Segment, Offset: at.Offset, Reason: "records are missing before this offset"})
 	}
 	a.open = false
 	a.damage[len(a.damage)-1].Records = n

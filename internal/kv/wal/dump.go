@@ -36,7 +36,7 @@ func dump(fs vfs.FS, dir string, yield func(DumpItem) bool) error {
 		return err
 	}
 	if len(numbers) == 0 {
-		return fmt.Errorf("there is no log in %s", dir)
+		return fmt.Errorf("no write-ahead log found in %s", dir)
 	}
 	r := &recovering{Log: l, replay: newReplay(l, newState())}
 	if err := r.openFiles(numbers, fs.Open); err != nil {
@@ -56,7 +56,7 @@ func dump(fs vfs.FS, dir string, yield func(DumpItem) bool) error {
 		})
 		if remains := s.remains(end); more && s.newest && remains > 0 {
 			more = yield(DumpItem{Torn: true, Damage: &Damage{Segment: s.number, Offset: end, Bytes: remains,
-				Reason: "a write that did not finish, or its remains"}})
+				Reason: "remains of an incomplete write"}})
 		}
 		return more
 	})

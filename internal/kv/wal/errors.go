@@ -9,7 +9,7 @@ var (
 	// ErrCompacted means that an entry is older than the first index.
 	ErrCompacted = errors.New("wal: entry is compacted")
 	// ErrUnavailable means that an entry is newer than the last index.
-	ErrUnavailable = errors.New("wal: entry is not there yet")
+	ErrUnavailable = errors.New("wal: entry is not available yet")
 	// ErrCorrupt means that bytes on the disk are not what was written.
 	ErrCorrupt = errors.New("wal: damaged")
 	// ErrClosed means that the log is closed or has failed.

@@ -9,7 +9,7 @@ import (
 // which does the same things in the same order as writer.run and keeper.run.
 
 // errNoRoom: the volume is full. A writer with a goroutine waits instead.
-var errNoRoom = errors.New("wal: no room for the next segment")
+var errNoRoom = errors.New("wal: no space for the next segment")
 
 // work writes what was appended, or, if that is nothing, does what is due on an
 // idle log. It returns how long the log can be left alone unless something is

@@ -23,10 +23,10 @@ func Open(o Options) (*Log, *Recovery, error) {
 	}
 	for _, dir := range []string{o.Dir, o.SnapshotDir} {
 		if err := o.FS.MkdirAll(dir); err != nil {
-			return nil, nil, fmt.Errorf("make the log's directory: %w", err)
+			return nil, nil, fmt.Errorf("create the log directory: %w", err)
 		}
 		if err := o.FS.SyncDir(path.Dir(path.Clean(dir))); err != nil {
-			return nil, nil, fmt.Errorf("make the log's directory: %w", err)
+			return nil, nil, fmt.Errorf("create the log directory: %w", err)
 		}
 	}
 	lock, err := o.FS.Lock(path.Join(o.Dir, lockName))
@@ -109,7 +109,7 @@ func (l *Log) hasRoom() bool {
 func (l *Log) removeLeftovers(names []string) error {
 	for _, name := range names {
 		if err := l.opts.FS.Remove(path.Join(l.opts.Dir, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
-			return fmt.Errorf("remove what an earlier run left: %w", err)
+			return fmt.Errorf("remove leftover files: %w", err)
 		}
 	}
 	return nil
@@ -120,7 +120,7 @@ func (l *Log) removeLeftovers(names []string) error {
 func (l *Log) listSegments() (numbers []uint64, leftovers []string, err error) {
 	names, err := l.opts.FS.List(l.opts.Dir)
 	if err != nil {
-		return nil, nil, fmt.Errorf("list the log: %w", err)
+		return nil, nil, fmt.Errorf("list the log directory: %w", err)
 	}
 	for _, name := range names {
 		if n := parseSegmentName(name); n != 0 {
@@ -136,11 +136,11 @@ func (l *Log) listSegments() (numbers []uint64, leftovers []string, err error) {
 // create makes the first segment.
 func (l *Log) create(w *writer) (*Recovery, error) {
 	if l.opts.NodeID == "" {
-		return nil, fmt.Errorf("there is no log in %s, and no node ID to make one for", l.opts.Dir)
+		return nil, fmt.Errorf("no write-ahead log found in %s, and creating one requires a node ID", l.opts.Dir)
 	}
 	var salt [8]byte
 	if _, err := rand.Read(salt[:]); err != nil {
-		return nil, fmt.Errorf("make a salt: %w", err)
+		return nil, fmt.Errorf("generate a salt: %w", err)
 	}
 	l.salt = binary.LittleEndian.Uint64(salt[:])
 	p, err := l.prepareNow()
@@ -191,7 +191,7 @@ func (l *Log) removeUnknownSnapshots(s *state) error {
 			continue
 		}
 		if err := l.opts.FS.Remove(path.Join(l.opts.SnapshotDir, name)); err != nil {
-			return fmt.Errorf("remove a snapshot that nothing refers to: %w", err)
+			return fmt.Errorf("remove an unreferenced snapshot: %w", err)
 		}
 	}
 	return nil

@@ -87,7 +87,7 @@ func (o *Options) complete() error {
 		o.FS = vfs.OS{}
 	}
 	if o.Dir == "" {
-		return errors.New("no directory given for the log")
+		return errors.New("the log directory is not set")
 	}
 	if o.SnapshotDir == "" {
 		o.SnapshotDir = path.Join(o.Dir, "snapshots")
@@ -99,7 +99,7 @@ func (o *Options) complete() error {
 		o.SegmentBytes = 64 << 20
 	}
 	if o.SegmentBytes < minSegmentBytes || o.SegmentBytes > maxSegmentBytes {
-		return fmt.Errorf("segment size %d is not within %d and %d bytes", o.SegmentBytes, minSegmentBytes, maxSegmentBytes)
+		return fmt.Errorf("segment size %d is not between %d and %d bytes", o.SegmentBytes, minSegmentBytes, maxSegmentBytes)
 	}
 	if o.RetainBytes == 0 {
 		o.RetainBytes = o.SegmentBytes

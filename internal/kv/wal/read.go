@@ -129,7 +129,7 @@ func (g *Group) readFiles(out []Entry, es []fileEntry, held map[uint32]*segment)
 			r := Record{Place: Place{uint64(e.at.segment), int64(e.at.offset)}}
 			_, _, ok := decodeRecord(p[e.at.offset-start.offset:], s, &r)
 			if !ok || r.Type != TypeEntry || r.Partition != g.partition || r.Index != e.index || r.Term != e.term {
-				return corruptAt(r.Place, "entry %d of partition %d is not what was written", e.index, g.partition)
+				return corruptAt(r.Place, "entry %d of partition %d does not match what was written", e.index, g.partition)
 			}
 			out[i] = Entry{Term: r.Term, Index: r.Index, Kind: r.Kind, Data: r.Payload}
 		}

@@ -64,7 +64,7 @@ func Verify(o Options) (*Recovery, error) {
 		return nil, err
 	}
 	if len(numbers) == 0 {
-		return nil, fmt.Errorf("there is no log in %s", o.Dir)
+		return nil, fmt.Errorf("no write-ahead log found in %s", o.Dir)
 	}
 	r := &recovering{Log: l, replay: newReplay(l, newState())}
 	if err := r.openFiles(numbers, o.FS.Open); err != nil {
@@ -97,7 +97,8 @@ func (r *recovering) openFiles(numbers []uint64, open func(string) (vfs.File, er
 			return fmt.Errorf("segment %d (%s) has %w", n, path.Join(r.opts.Dir, segmentName(n)), err)
 		}
 		if h != nil && !original {
-			r.damage = append(r.damage, Damage{Segment: n, Bytes: headerBytes, Reason: "the segment's header can be read from a copy only"})
+			r.damage = append(r.damage, Damage{Segment: n, Bytes: headerBytes, Reason: "the segment header is readable only from its " +
+				"second copy"})
 		}
 		if h != nil {
 			if r.opts.NodeID != "" && h.nodeID != r.opts.NodeID {
@@ -112,7 +113,7 @@ func (r *recovering) openFiles(numbers []uint64, open func(string) (vfs.File, er
 			return nil
 		}
 	}
-	return fmt.Errorf("%w: the headers of all segments in %s (%d to %d) cannot be read; nothing in this log can be trusted",
+	return fmt.Errorf("%w: no segment header in %s (segments %d to %d) is readable, so the log cannot be used",
 		ErrCorrupt, r.opts.Dir, numbers[0], numbers[len(numbers)-1])
 }
 
@@ -195,7 +196,7 @@ func (r *recovering) repair(w *writer) error {
 			return err
 		}
 		if _, err := f.file.WriteAt(make([]byte, r.cut.Bytes), r.end); err != nil {
-			return fmt.Errorf("cut the torn tail of segment %d: %w", f.number, err)
+			return fmt.Errorf("truncate the torn tail of segment %d: %w", f.number, err)
 		}
 	}
 	// What nobody promised is perhaps in the system's memory only: the process
@@ -204,7 +205,7 @@ func (r *recovering) repair(w *writer) error {
 	// there is an error.
 	if tail := r.newest.data; r.promised < min(r.end, int64(len(tail))) {
 		if _, err := f.file.WriteAt(tail[r.promised:min(r.end, int64(len(tail)))], r.promised); err != nil {
-			return fmt.Errorf("write the tail of segment %d again: %w", f.number, err)
+			return fmt.Errorf("rewrite the tail of segment %d: %w", f.number, err)
 		}
 	}
 	if _, err := f.file.WriteAt([]byte(endMark), r.end); err != nil {
@@ -215,7 +216,7 @@ func (r *recovering) repair(w *writer) error {
 	}
 	// The directory may know the newest name in memory only, for the same reason.
 	if err := r.opts.FS.SyncDir(r.opts.Dir); err != nil {
-		return fmt.Errorf("sync the log's directory: %w", err)
+		return fmt.Errorf("sync the log directory: %w", err)
 	}
 	w.seg, w.header = f.segment, f.header
 	w.newest.Store(uint32(f.number))
@@ -240,7 +241,7 @@ func (r *recovering) noteDoubt(f recoveredFile) error {
 		return err
 	}
 	if err := f.file.SyncData(); err != nil {
-		return fmt.Errorf("sync the note of segment %d: %w", f.number, err)
+		return fmt.Errorf("sync the continuation marker of segment %d: %w", f.number, err)
 	}
 	return nil
 }

@@ -83,7 +83,7 @@ func (r *replay) lost(from, to int64) {
 
 // missing takes note of a segment whose file is not there.
 func (r *replay) missing(segment uint64) {
-	r.bad(Damage{Segment: segment, Reason: "the segment's file is missing"})
+	r.bad(Damage{Segment: segment, Reason: "the segment file is missing"})
 }
 
 // flush applies the records that were collected.

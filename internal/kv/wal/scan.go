@@ -11,7 +11,7 @@ import (
 )
 
 // unreadable is the reason of a Damage where records should be.
-const unreadable = "there is no readable record here"
+const unreadable = "no readable record at this offset"
 
 // segmentScan reads the records of one segment's bytes, also behind damage.
 type segmentScan struct {

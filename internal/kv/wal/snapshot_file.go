@@ -122,15 +122,15 @@ func (w *SnapshotWriter) Commit() (size int64, crc uint32, err error) {
 	w.err = errCommitted
 	final := path.Join(w.dir, w.name)
 	if err := w.fs.Rename(final+temporarySuffix, final); err != nil {
-		return 0, 0, fmt.Errorf("name snapshot %s: %w", w.name, err)
+		return 0, 0, fmt.Errorf("rename snapshot %s: %w", w.name, err)
 	}
 	if err := w.fs.SyncDir(w.dir); err != nil {
-		return 0, 0, fmt.Errorf("name snapshot %s: %w", w.name, err)
+		return 0, 0, fmt.Errorf("rename snapshot %s: %w", w.name, err)
 	}
 	return w.off, w.crc.sum, nil
 }
 
-var errCommitted = errors.New("wal: the snapshot is committed or aborted")
+var errCommitted = errors.New("wal: the snapshot is already committed or aborted")
 
 // Abort throws away what was written. After Commit or Abort it does nothing.
 func (w *SnapshotWriter) Abort() {

@@ -290,5 +290,5 @@ func TestPackedFilesAndTheStandardInputAreRead(t *testing.T) {
 	_, err = Open("-", strings.NewReader("PK..."))
 	require.ErrorContains(t, err, "unpack it")
 	_, err = Open("load_test.go", nil)
-	require.ErrorContains(t, err, "no file of Redis or Valkey")
+	require.ErrorContains(t, err, "not a Redis or Valkey RDB file")
 }

@@ -14,7 +14,7 @@ const (
 
 	shape   = "<FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> "
 	options = "[WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC]"
-	work    = "O(N+log(M)) for N members near the area, out of M"
+	work    = "O(N+log(M)) for N members near the search area and M in total"
 )
 
 // Commands are those about places.
@@ -24,8 +24,8 @@ var Commands = []*command.Spec{
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run:      add,
-		Group:    "geo", Since: "3.2.0", Complexity: "O(log(N)) for each place",
-		Summary: "Notes where members are. Returns how many are new.",
+		Group:    "geo", Since: "3.2.0", Complexity: "O(log(N)) for each member",
+		Summary: "Adds members with their coordinates to a geospatial index. Returns the number of new members.",
 	},
 	{
 		Name: "geopos", Syntax: "key [member [member ...]]", Arity: -2, Format: format,
@@ -33,7 +33,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      positions,
 		Group:    "geo", Since: "3.2.0", Complexity: "O(log(N)) for each member",
-		Summary: "Longitude and latitude of members, null for those that are not there.",
+		Summary: "Returns the longitude and latitude of members, with null for each missing member.",
 	},
 	{
 		Name: "geohash", Syntax: "key [member [member ...]]", Arity: -2, Format: format,
@@ -41,7 +41,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      hashes,
 		Group:    "geo", Since: "3.2.0", Complexity: "O(log(N)) for each member",
-		Summary: "Where members are, as geohashes: texts that maps know.",
+		Summary: "Returns the positions of members as standard geohash strings.",
 	},
 	{
 		Name: "geodist", Syntax: "key member1 member2 [M | KM | FT | MI]", Arity: -4, Format: format,
@@ -49,7 +49,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      distanceBetween,
 		Group:    "geo", Since: "3.2.0", Complexity: "O(log(N))",
-		Summary: "How far two members are from each other, on a ball as large as the earth.",
+		Summary: "Returns the great-circle distance between two members.",
 	},
 	{
 		Name: "geosearch", Syntax: "key " + shape + "[ASC | DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]", Arity: -7, Format: format,
@@ -57,7 +57,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      geoSearch,
 		Group:    "geo", Since: "6.2.0", Complexity: work,
-		Summary: "The members in a circle or rectangle around a place or a member.",
+		Summary: "Finds the members within a circle or rectangle centered on a coordinate or a member.",
 	},
 	{
 		Name: "geosearchstore", Syntax: "destination source " + shape + "[ASC | DESC] [COUNT count [ANY]] [STOREDIST]", Arity: -8, Format: format,
@@ -65,7 +65,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.SourceAndDestination(command.KeyOW|command.KeyUpdate, command.KeyRO|command.KeyAccess),
 		Run:      geoSearchStore, Length: storeLength,
 		Group: "geo", Since: "6.2.0", Complexity: work,
-		Summary:    "Keeps what GEOSEARCH finds in another key. Returns how many members that are.",
+		Summary:    "Stores the result of GEOSEARCH in a destination key and returns its size.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -74,7 +74,7 @@ var Commands = []*command.Spec{
 		KeySpecs: keyAndStore(6),
 		Run:      around(true), Length: radiusLength,
 		Group: "geo", Since: "3.2.0", Complexity: work, Deprecated: command.Deprecation{Since: "6.2.0", Instead: "GEOSEARCH and GEOSEARCHSTORE with BYRADIUS"},
-		Summary: "The members around a place.",
+		Summary: "Finds the members within a radius of a coordinate.",
 	},
 	{
 		Name: "georadius_ro", Syntax: "key longitude latitude radius <M | KM | FT | MI> " + options, Arity: -6, Format: format,
@@ -82,7 +82,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      around(false),
 		Group:    "geo", Since: "3.2.10", Complexity: work, Deprecated: command.Deprecation{Since: "6.2.0", Instead: "GEOSEARCH with BYRADIUS"},
-		Summary: "The members around a place; never stores them.",
+		Summary: "GEORADIUS without STORE and STOREDIST.",
 	},
 	{
 		Name: "georadiusbymember", Syntax: "key member radius <M | KM | FT | MI> " + options + " [STORE key | STOREDIST key]", Arity: -5, Format: format,
@@ -90,7 +90,7 @@ var Commands = []*command.Spec{
 		KeySpecs: keyAndStore(5),
 		Run:      aroundMember(true), Length: radiusLength,
 		Group: "geo", Since: "3.2.0", Complexity: work, Deprecated: command.Deprecation{Since: "6.2.0", Instead: "GEOSEARCH and GEOSEARCHSTORE with BYRADIUS and FROMMEMBER"},
-		Summary: "The members around another one.",
+		Summary: "Finds the members within a radius of another member.",
 	},
 	{
 		Name: "georadiusbymember_ro", Syntax: "key member radius <M | KM | FT | MI> " + options, Arity: -5, Format: format,
@@ -98,7 +98,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      aroundMember(false),
 		Group:    "geo", Since: "3.2.10", Complexity: work, Deprecated: command.Deprecation{Since: "6.2.0", Instead: "GEOSEARCH with BYRADIUS and FROMMEMBER"},
-		Summary: "The members around another one; never stores them.",
+		Summary: "GEORADIUSBYMEMBER without STORE and STOREDIST.",
 	},
 }
 

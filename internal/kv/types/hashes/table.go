@@ -12,10 +12,11 @@ import (
 const format = 3
 
 // limited is how commands differ whose reply can become long.
-var limited = "A reply can have up to " + strconv.Itoa(command.MaxReplyBytes>>20) + " MiB. HSCAN reads larger hashes."
+var limited = "Replies are limited to " + strconv.Itoa(command.MaxReplyBytes>>20) + " MiB; use HSCAN for larger hashes."
 
 // whole is how commands differ that return all fields.
-var whole = "Fields come in the order in which they were added while the hash has up to 1 KiB; Redis keeps it up to 512 fields of 64 bytes. " + limited
+var whole = "Fields are returned in insertion order while the hash is at most 1 KiB; Redis keeps that order for up to 512 fields " +
+	"of 64 bytes. " + limited
 
 const (
 	ofRedis74 = "As in Redis 7.4."
@@ -37,7 +38,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run:      set,
 		Group:    "hash", Since: "2.0.0", Complexity: "O(N) for N fields",
-		Summary: "Gives fields of a hash their values. Returns how many of the fields are new.",
+		Summary: "Sets fields of a hash. Returns the number of new fields.",
 	},
 	{
 		Name: "hsetnx", Syntax: "key field value", Arity: 4, Format: format,
@@ -45,7 +46,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyInsert),
 		Run:      setNX,
 		Group:    "hash", Since: "2.0.0",
-		Summary: "Gives a field its value if the hash does not have that field yet.",
+		Summary: "Sets a field only if it does not exist.",
 	},
 	{
 		Name: "hget", Syntax: "key field", Arity: 3, Format: format,
@@ -53,7 +54,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      get,
 		Group:    "hash", Since: "2.0.0",
-		Summary: "The value of a field.",
+		Summary: "Returns a field's value.",
 	},
 	{
 		Name: "hmset", Syntax: "key field value [field value ...]", Arity: -4, Format: format,
@@ -62,7 +63,7 @@ var Commands = []*command.Spec{
 		Run:      mSet,
 		Group:    "hash", Since: "2.0.0", Complexity: "O(N) for N fields",
 		Deprecated: command.Deprecation{Since: "4.0.0", Instead: "HSET with several fields"},
-		Summary:    "HSET that always answers OK.",
+		Summary:    "Like HSET, but returns OK.",
 	},
 	{
 		Name: "hmget", Syntax: "key field [field ...]", Arity: -3, Format: format,
@@ -70,7 +71,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      mGet,
 		Group:    "hash", Since: "2.0.0", Complexity: "O(N) for N fields",
-		Summary:    "The values of several fields, null for those that do not exist.",
+		Summary:    "Returns the values of several fields, with null for each missing field.",
 		Difference: limited,
 	},
 	{
@@ -79,7 +80,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyAccess | command.KeyUpdate),
 		Run:      incrBy,
 		Group:    "hash", Since: "2.0.0",
-		Summary: "Adds to the whole number in a field. A missing field counts as 0.",
+		Summary: "Increments the integer in a field. A missing field counts as 0.",
 	},
 	{
 		Name: "hincrbyfloat", Syntax: "key field increment", Arity: 4, Format: format,
@@ -87,7 +88,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyAccess | command.KeyUpdate),
 		Run:      incrByFloat,
 		Group:    "hash", Since: "2.6.0",
-		Summary: "Adds to the number with decimals in a field. A missing field counts as 0.",
+		Summary: "Increments the floating-point number in a field. A missing field counts as 0.",
 	},
 	{
 		Name: "hdel", Syntax: "key field [field ...]", Arity: -3, Format: format,
@@ -95,7 +96,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyDelete),
 		Run:      del,
 		Group:    "hash", Since: "2.0.0", Complexity: "O(N) for N fields",
-		Summary: "Deletes fields, and the key with the last of them. Returns how many there were.",
+		Summary: "Deletes fields and returns the number deleted. Deleting the last field deletes the key.",
 	},
 	{
 		Name: "hlen", Syntax: "key", Arity: 2, Format: format,
@@ -103,7 +104,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO),
 		Run:      count,
 		Group:    "hash", Since: "2.0.0",
-		Summary: "How many fields a hash has.",
+		Summary: "Returns a hash's field count.",
 	},
 	{
 		Name: "hstrlen", Syntax: "key field", Arity: 3, Format: format,
@@ -111,7 +112,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO),
 		Run:      valueLength,
 		Group:    "hash", Since: "3.2.0",
-		Summary: "How many bytes the value of a field has.",
+		Summary: "Returns the length in bytes of a field's value.",
 	},
 	{
 		Name: "hkeys", Syntax: "key", Arity: 2, Format: format,
@@ -119,7 +120,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      names,
 		Group:    "hash", Since: "2.0.0", Complexity: "O(N) for N fields",
-		Summary:    "The names of all fields.",
+		Summary:    "Returns all field names.",
 		Tips:       unordered,
 		Difference: whole,
 	},
@@ -129,7 +130,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      values,
 		Group:    "hash", Since: "2.0.0", Complexity: "O(N) for N fields",
-		Summary:    "The values of all fields.",
+		Summary:    "Returns all field values.",
 		Tips:       unordered,
 		Difference: whole,
 	},
@@ -139,7 +140,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      getAll,
 		Group:    "hash", Since: "2.0.0", Complexity: "O(N) for N fields",
-		Summary:    "All fields with their values.",
+		Summary:    "Returns every field with its value.",
 		Tips:       unordered,
 		Difference: whole,
 	},
@@ -149,7 +150,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO),
 		Run:      exists,
 		Group:    "hash", Since: "2.0.0",
-		Summary: "Tells whether a hash has a field.",
+		Summary: "Returns 1 if the field exists, and 0 otherwise.",
 	},
 	{
 		Name: "hrandfield", Syntax: "key [count [WITHVALUES]]", Arity: -2, Format: format,
@@ -157,7 +158,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      randomField,
 		Group:    "hash", Since: "6.2.0", Complexity: "O(N) for N fields returned",
-		Summary:    "Fields chosen at random: so many different ones, or for a negative count as many, of which some may repeat.",
+		Summary:    "Returns distinct random fields, one by default. A negative count allows duplicates.",
 		Tips:       []string{"nondeterministic_output"},
 		Difference: limited,
 	},
@@ -166,35 +167,35 @@ var Commands = []*command.Spec{
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      scan,
-		Group:    "hash", Since: "2.8.0", Complexity: "O(1) for every call, O(N) for a whole scan of N fields",
-		Summary:    "Lists fields and their values page by page. Start with cursor 0 and go on until 0 comes back.",
+		Group:    "hash", Since: "2.8.0", Complexity: "O(1) per call, O(N) for a full scan of N fields",
+		Summary:    "Returns one page of fields and values. Start with cursor 0 and repeat until the returned cursor is 0.",
 		Tips:       []string{"nondeterministic_output"},
-		Difference: "Takes NOVALUES too, as in Redis 7.4. A field that is there during the whole scan is returned exactly once.",
+		Difference: "Also accepts NOVALUES, as in Redis 7.4. A field that exists throughout the scan is returned exactly once.",
 	},
-	expiring("hexpire", "seconds", expire, "Lets fields expire after a number of seconds."),
-	expiring("hpexpire", "milliseconds", pExpire, "Lets fields expire after a number of milliseconds."),
-	expiring("hexpireat", "unix-time-seconds", expireAt, "Lets fields expire at a time, in seconds since 1970."),
-	expiring("hpexpireat", "unix-time-milliseconds", pExpireAt, "Lets fields expire at a time, in milliseconds since 1970."),
+	expiring("hexpire", "seconds", expire, "Sets a TTL in seconds on fields."),
+	expiring("hpexpire", "milliseconds", pExpire, "Sets a TTL in milliseconds on fields."),
+	expiring("hexpireat", "unix-time-seconds", expireAt, "Expires fields at a Unix time in seconds."),
+	expiring("hpexpireat", "unix-time-milliseconds", pExpireAt, "Expires fields at a Unix time in milliseconds."),
 	{
 		Name: "hpersist", Syntax: "key " + fields, Arity: -5, Format: format,
 		Flags: changing, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run:      persist,
 		Group:    "hash", Since: "7.4.0", Complexity: "O(N) for N fields",
-		Summary:    "Keeps fields that were going to expire.",
+		Summary:    "Removes the TTL from fields.",
 		Difference: ofRedis74,
 	},
-	asking("httl", ttl, "Seconds until fields expire"),
-	asking("hpttl", pTTL, "Milliseconds until fields expire"),
-	asking("hexpiretime", expireTime, "When fields expire, in seconds since 1970"),
-	asking("hpexpiretime", pExpireTime, "When fields expire, in milliseconds since 1970"),
+	asking("httl", ttl, "Returns each field's remaining TTL in seconds"),
+	asking("hpttl", pTTL, "Returns each field's remaining TTL in milliseconds"),
+	asking("hexpiretime", expireTime, "Returns each field's expiration as a Unix time in seconds"),
+	asking("hpexpiretime", pExpireTime, "Returns each field's expiration as a Unix time in milliseconds"),
 	{
 		Name: "hgetdel", Syntax: "key " + fields, Arity: -5, Format: format,
 		Flags: changing, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyAccess | command.KeyDelete),
 		Run:      getDel,
 		Group:    "hash", Since: "8.0.0", Complexity: "O(N) for N fields",
-		Summary:    "Returns the values of fields and deletes these.",
+		Summary:    "Returns the values of fields and deletes the fields.",
 		Difference: ofRedis80,
 	},
 	{
@@ -205,7 +206,7 @@ var Commands = []*command.Spec{
 		},
 		Run:   getEx,
 		Group: "hash", Since: "8.0.0", Complexity: "O(N) for N fields",
-		Summary:    "Returns the values of fields and changes when these expire.",
+		Summary:    "Returns the values of fields and updates their expiration.",
 		Difference: ofRedis80,
 	},
 	{
@@ -214,7 +215,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run:      setEx,
 		Group:    "hash", Since: "8.0.0", Complexity: "O(N) for N fields",
-		Summary:    "Gives fields their values and lets them expire, if none of them is there (FNX), or all are (FXX).",
+		Summary:    "Sets fields with an expiration, optionally only if none of them exists (FNX) or all of them do (FXX).",
 		Difference: ofRedis80,
 	},
 }
@@ -234,7 +235,8 @@ func expiring(name, time string, run runner, summary string) *command.Spec {
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run:      run,
 		Group:    "hash", Since: "7.4.0", Complexity: "O(N) for N fields",
-		Summary:    summary + " Returns for each 1, or 0 if the condition was not met, 2 if the time is over, -2 if there is no such field.",
+		Summary: summary + " Returns, per field, 1 on success, 0 if the condition is not met, 2 if the time is in the past, or -2 if " +
+			"the field is missing.",
 		Difference: ofRedis74,
 	}
 }
@@ -247,7 +249,7 @@ func asking(name string, run runner, summary string) *command.Spec {
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      run,
 		Group:    "hash", Since: "7.4.0", Complexity: "O(N) for N fields",
-		Summary:    summary + "; -1 for those that never do, -2 for those that do not exist.",
+		Summary:    summary + ", or -1 if the field has no TTL, or -2 if it is missing.",
 		Difference: ofRedis74,
 	}
 }

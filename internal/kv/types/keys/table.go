@@ -4,7 +4,7 @@ package keys
 import "github.com/ringkv/ringkv/internal/kv/command"
 
 // onlyReadable is how a command differs that tells names of keys.
-const onlyReadable = "A user sees the names of keys that he may read."
+const onlyReadable = "Returns only keys that the user has permission to read."
 
 var (
 	nondeterministic = []string{"nondeterministic_output"}
@@ -19,7 +19,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.AllKeys(1, command.KeyRM|command.KeyDelete),
 		Run:      del,
 		Group:    "generic", Since: "1.0.0", Complexity: "O(N) for N keys",
-		Summary:    "Deletes keys; returns how many there were.",
+		Summary:    "Deletes keys and returns the number deleted.",
 		Tips:       []string{"request_policy:multi_shard", "response_policy:agg_sum"},
 		Difference: command.EachPartition,
 	},
@@ -29,7 +29,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.AllKeys(1, command.KeyRM|command.KeyDelete),
 		Run:      del,
 		Group:    "generic", Since: "4.0.0", Complexity: "O(N) for N keys",
-		Summary:    "The same as DEL: neither makes other clients wait.",
+		Summary:    "Same as DEL. Neither command blocks other clients.",
 		Tips:       []string{"request_policy:multi_shard", "response_policy:agg_sum"},
 		Difference: command.EachPartition,
 	},
@@ -39,7 +39,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.AllKeys(1, command.KeyRO),
 		Run:      exists,
 		Group:    "generic", Since: "1.0.0", Complexity: "O(N) for N keys",
-		Summary:    "How many of the keys exist. A key named twice counts twice.",
+		Summary:    "Counts the given keys that exist. A key listed twice counts twice.",
 		Tips:       []string{"request_policy:multi_shard", "response_policy:agg_sum"},
 		Difference: command.EachPartition,
 	},
@@ -49,7 +49,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.AllKeys(1, command.KeyRO),
 		Run:      exists,
 		Group:    "generic", Since: "3.2.1", Complexity: "O(N) for N keys",
-		Summary:    "How many of the keys exist, like EXISTS.",
+		Summary:    "Counts the given keys that exist, like EXISTS.",
 		Tips:       []string{"request_policy:multi_shard", "response_policy:agg_sum"},
 		Difference: command.EachPartition,
 	},
@@ -59,7 +59,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO),
 		Run:      typeOf,
 		Group:    "generic", Since: "1.0.0",
-		Summary: "What kind of value a key has, or none.",
+		Summary: "Returns a key's data type, or none if the key is missing.",
 	},
 	{
 		Name: "expire", Syntax: "key seconds [NX | XX | GT | LT]", Arity: -3,
@@ -67,7 +67,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run:      expire,
 		Group:    "generic", Since: "1.0.0",
-		Summary: "Lets a key expire after a number of seconds.",
+		Summary: "Sets a TTL in seconds on a key.",
 	},
 	{
 		Name: "pexpire", Syntax: "key milliseconds [NX | XX | GT | LT]", Arity: -3,
@@ -75,7 +75,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run:      pExpire,
 		Group:    "generic", Since: "2.6.0",
-		Summary: "Lets a key expire after a number of milliseconds.",
+		Summary: "Sets a TTL in milliseconds on a key.",
 	},
 	{
 		Name: "expireat", Syntax: "key unix-time-seconds [NX | XX | GT | LT]", Arity: -3,
@@ -83,7 +83,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run:      expireAt,
 		Group:    "generic", Since: "1.2.0",
-		Summary: "Lets a key expire at a point in time, in seconds since 1970.",
+		Summary: "Expires a key at a Unix time in seconds.",
 	},
 	{
 		Name: "pexpireat", Syntax: "key unix-time-milliseconds [NX | XX | GT | LT]", Arity: -3,
@@ -91,7 +91,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run:      pExpireAt,
 		Group:    "generic", Since: "2.6.0",
-		Summary: "Lets a key expire at a point in time, in milliseconds since 1970.",
+		Summary: "Expires a key at a Unix time in milliseconds.",
 	},
 	{
 		Name: "ttl", Syntax: "key", Arity: 2,
@@ -99,7 +99,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      ttl,
 		Group:    "generic", Since: "1.0.0",
-		Summary: "Seconds until a key expires; -1 if it never does, -2 if there is no such key.",
+		Summary: "Returns a key's remaining TTL in seconds, or -1 if it has no TTL, or -2 if it is missing.",
 		Tips:    nondeterministic,
 	},
 	{
@@ -108,7 +108,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      pTTL,
 		Group:    "generic", Since: "2.6.0",
-		Summary: "Milliseconds until a key expires; -1 if it never does, -2 if there is no such key.",
+		Summary: "Returns a key's remaining TTL in milliseconds, or -1 if it has no TTL, or -2 if it is missing.",
 		Tips:    nondeterministic,
 	},
 	{
@@ -117,7 +117,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      expireTimeOf,
 		Group:    "generic", Since: "7.0.0",
-		Summary: "When a key expires, in seconds since 1970; -1 if never, -2 if there is no such key.",
+		Summary: "Returns a key's expiration as a Unix time in seconds, or -1 if it has no TTL, or -2 if it is missing.",
 	},
 	{
 		Name: "pexpiretime", Syntax: "key", Arity: 2,
@@ -125,7 +125,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      pExpireTimeOf,
 		Group:    "generic", Since: "7.0.0",
-		Summary: "When a key expires, in milliseconds since 1970; -1 if never, -2 if there is no such key.",
+		Summary: "Returns a key's expiration as a Unix time in milliseconds, or -1 if it has no TTL, or -2 if it is missing.",
 	},
 	{
 		Name: "persist", Syntax: "key", Arity: 2,
@@ -133,15 +133,15 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run:      persist,
 		Group:    "generic", Since: "2.2.0",
-		Summary: "Keeps a key that was going to expire.",
+		Summary: "Removes a key's TTL.",
 	},
 	{
 		Name: "rename", Syntax: "key newkey", Arity: 3,
 		Flags: command.Write, Scope: command.Key,
 		KeySpecs: command.SourceAndDestination(command.KeyRW|command.KeyAccess|command.KeyDelete, command.KeyOW|command.KeyUpdate),
 		Run:      rename,
-		Group:    "generic", Since: "1.0.0", Complexity: "O(N) for N bytes of the value",
-		Summary:    "Gives a key another name. A key that already has that name is replaced.",
+		Group:    "generic", Since: "1.0.0", Complexity: "O(N) for a value of N bytes",
+		Summary:    "Renames a key, replacing any existing key with the new name.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -149,8 +149,8 @@ var Commands = []*command.Spec{
 		Flags: command.Write | command.Fast, Scope: command.Key,
 		KeySpecs: command.SourceAndDestination(command.KeyRW|command.KeyAccess|command.KeyDelete, command.KeyOW|command.KeyInsert),
 		Run:      renameNX,
-		Group:    "generic", Since: "1.0.0", Complexity: "O(N) for N bytes of the value",
-		Summary:    "Gives a key another name if that name is free.",
+		Group:    "generic", Since: "1.0.0", Complexity: "O(N) for a value of N bytes",
+		Summary:    "Renames a key only if the new name is not in use.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -158,8 +158,8 @@ var Commands = []*command.Spec{
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: command.SourceAndDestination(command.KeyRO|command.KeyAccess, command.KeyOW|command.KeyUpdate),
 		Run:      copyKey, Length: copyLength, OtherDatabase: copyTo, LaterFormat: copyFormat,
-		Group: "generic", Since: "6.2.0", Complexity: "O(N) for N bytes of the value",
-		Summary:    "Copies a value to another key, with its time to live.",
+		Group: "generic", Since: "6.2.0", Complexity: "O(N) for a value of N bytes",
+		Summary:    "Copies a key's value and TTL to another key.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -167,26 +167,26 @@ var Commands = []*command.Spec{
 		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      dump,
-		Group:    "generic", Since: "2.6.0", Complexity: "O(N) for N bytes of the value",
-		Summary: "A value in Redis's own binary format, for RESTORE here or in another Redis.",
+		Group:    "generic", Since: "2.6.0", Complexity: "O(N) for a value of N bytes",
+		Summary: "Serializes a value in the Redis binary format, for RESTORE in ringkv or Redis.",
 		Tips:    nondeterministic,
-		Difference: "The payload has the version of Redis 7.0, so that it can be restored into any Redis 7 or later (7.4 for hashes with fields that expire), " +
-			"and is not compressed. It may have 120 MiB.",
+		Difference: "The payload is uncompressed and uses the Redis 7.0 format, so Redis 7.0 or later can restore it (7.4 or later for " +
+			"hashes with field TTLs). It is limited to 120 MiB.",
 	},
 	{
 		Name: "restore", Syntax: "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]", Arity: -4,
 		Flags: command.Write | command.DenyOOM, Category: command.CategoryKeyspace | command.CategoryDangerous, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyOW | command.KeyUpdate),
 		Run:      restore, Length: restoreLength, LaterFormat: restoreFormat,
-		Group: "generic", Since: "2.6.0", Complexity: "O(N) for N bytes of the value",
-		Summary: "Makes a key from what DUMP returned.",
-		Difference: "Takes payloads of any version, and answers 'Bad data format' to modules. IDLETIME and FREQ have no effect, " +
-			"since nothing is evicted.",
+		Group: "generic", Since: "2.6.0", Complexity: "O(N) for a value of N bytes",
+		Summary: "Creates a key from a DUMP payload.",
+		Difference: "Accepts payloads of any version. Module types fail with 'Bad data format'. IDLETIME and FREQ have no effect, " +
+			"because there is no eviction.",
 	},
 	{
 		Name: "object", Arity: -2,
 		Group: "generic", Since: "2.2.3",
-		Summary: "How a value is stored.",
+		Summary: "Inspects how a value is stored.",
 		Subcommands: []*command.Spec{
 			{
 				Name: "encoding", Syntax: "key", Arity: 3,
@@ -194,10 +194,11 @@ var Commands = []*command.Spec{
 				KeySpecs: command.KeyAt(2, command.KeyRO),
 				Run:      objectEncoding,
 				Since:    "2.2.3",
-				Summary:  "The encoding that Redis would use for the value.",
+				Summary:  "Returns the encoding that Redis would use for the value.",
 				Tips:     nondeterministic,
-				Difference: "The encoding that Redis would choose for the value when it is set; Redis remembers that a value was changed in place (raw). " +
-					"It follows the settings such as hash-max-listpack-entries at once, Redis when a value is changed.",
+				Difference: "Reports the encoding that Redis would choose for a newly set value, whereas Redis reports raw after an " +
+					"in-place change. Settings such as hash-max-listpack-entries apply immediately; in Redis they apply when the value " +
+					"next changes.",
 			},
 			{
 				Name: "freq", Syntax: "key", Arity: 3,
@@ -205,7 +206,7 @@ var Commands = []*command.Spec{
 				KeySpecs: command.KeyAt(2, command.KeyRO),
 				Run:      objectFreq,
 				Since:    "4.0.0",
-				Summary:  "How often a key is used. Refused, as in a Redis that does not evict by frequency.",
+				Summary:  "In Redis, returns a key's access frequency. Always fails, as in Redis without an LFU eviction policy.",
 				Tips:     nondeterministic,
 			},
 			{
@@ -214,9 +215,9 @@ var Commands = []*command.Spec{
 				KeySpecs:   command.KeyAt(2, command.KeyRO),
 				Run:        objectIdleTime,
 				Since:      "2.2.3",
-				Summary:    "Seconds since a key was last used.",
+				Summary:    "Returns the seconds since a key was last accessed.",
 				Tips:       nondeterministic,
-				Difference: "0 for every key: accesses are not recorded, since nothing is evicted.",
+				Difference: "Always 0: accesses are not tracked, because there is no eviction.",
 			},
 			{
 				Name: "refcount", Syntax: "key", Arity: 3,
@@ -224,22 +225,22 @@ var Commands = []*command.Spec{
 				KeySpecs:   command.KeyAt(2, command.KeyRO),
 				Run:        objectRefCount,
 				Since:      "2.2.3",
-				Summary:    "How many references a value has.",
+				Summary:    "Returns a value's reference count.",
 				Tips:       nondeterministic,
-				Difference: "What Redis answers for the value when it is set.",
+				Difference: "Reports the count that Redis would for a newly set value.",
 			},
 			{
 				Name: "help", Arity: 2,
 				Flags:   command.Loading | command.Stale,
 				Since:   "6.2.0",
-				Summary: "Lists the subcommands with a line about each.",
+				Summary: "Describes each subcommand.",
 			},
 		},
 	},
 	{
 		Name: "memory", Arity: -2,
 		Group: "server", Since: "4.0.0",
-		Summary: "How much memory a node and its keys take.",
+		Summary: "Reports the memory usage of a node and its keys.",
 		Subcommands: []*command.Spec{
 			{
 				Name: "usage", Syntax: "key [SAMPLES count]", Arity: -3,
@@ -247,42 +248,42 @@ var Commands = []*command.Spec{
 				KeySpecs:   command.KeyAt(2, command.KeyRO),
 				Run:        memoryUsage,
 				Since:      "4.0.0",
-				Summary:    "Bytes that a key and its value take in memory.",
-				Difference: "The bytes of the key in ringkv's own memory layout, on one replica.",
+				Summary:    "Returns the memory used by a key and its value, in bytes.",
+				Difference: "Measures ringkv's own memory layout, on one replica.",
 			},
 			{
 				Name: "stats", Arity: 2,
 				Since:      "4.0.0",
-				Summary:    "What takes how much memory of this node.",
+				Summary:    "Returns a breakdown of this node's memory usage.",
 				Tips:       memoryTips,
-				Difference: "The allocator is Go's. What ringkv does not have, such as a replication backlog, is 0.",
+				Difference: "Allocator figures come from the Go runtime. Fields that do not apply, such as the replication backlog, are 0.",
 			},
 			{
 				Name: "doctor", Arity: 2,
 				Since:      "4.0.0",
-				Summary:    "A report on this node's memory, for people.",
+				Summary:    "Returns a human-readable report on this node's memory.",
 				Tips:       memoryTips,
-				Difference: "The report is in our words.",
+				Difference: "The report's text differs from Redis.",
 			},
 			{
 				Name: "malloc-stats", Arity: 2,
-				Since: "4.0.0", Complexity: "that of looking at the allocator",
-				Summary:    "The allocator's own figures.",
+				Since: "4.0.0", Complexity: "Depends on the allocator",
+				Summary:    "Returns the memory allocator's statistics.",
 				Tips:       memoryTips,
-				Difference: "Those of Go's runtime.",
+				Difference: "The statistics come from the Go runtime.",
 			},
 			{
 				Name: "purge", Arity: 2,
 				Since: "4.0.0", Complexity: "O(N) for N objects in memory",
-				Summary:    "Gives memory that is free back to the system.",
+				Summary:    "Releases free memory to the operating system.",
 				Tips:       []string{"request_policy:all_shards", "response_policy:all_succeeded"},
-				Difference: "Answers at once; it takes a moment, beside all else.",
+				Difference: "Returns immediately and releases the memory in the background.",
 			},
 			{
 				Name: "help", Arity: 2,
 				Flags:   command.Loading | command.Stale,
 				Since:   "4.0.0",
-				Summary: "Lists the subcommands with a line about each.",
+				Summary: "Describes each subcommand.",
 			},
 		},
 	},
@@ -291,26 +292,27 @@ var Commands = []*command.Spec{
 		Flags: command.ReadOnly | command.WholeDatabase, Scope: command.Partitions, Merge: command.MergeRandom,
 		Run:   randomKey,
 		Group: "generic", Since: "1.0.0", Complexity: "O(P) for P partitions",
-		Summary:    "The name of some key, chosen at random.",
+		Summary:    "Returns the name of a randomly chosen key.",
 		Tips:       []string{"request_policy:all_shards", "response_policy:special", "nondeterministic_output"},
-		Difference: onlyReadable + " Where these are few among very many, it may find none.",
+		Difference: onlyReadable + " If only a tiny fraction of the keys is readable, it may find none.",
 	},
 	{
 		Name: "scan", Syntax: "cursor [MATCH pattern] [COUNT count] [TYPE type]", Arity: -2,
 		Flags: command.ReadOnly | command.WholeDatabase, Scope: command.OnePartition,
 		Run:   scan,
-		Group: "generic", Since: "2.8.0", Complexity: "O(1) for every call, O(N) for a whole scan of N keys",
-		Summary: "Lists key names page by page. Start with cursor 0 and go on until 0 comes back.",
+		Group: "generic", Since: "2.8.0", Complexity: "O(1) per call, O(N) for a full scan of N keys",
+		Summary: "Returns one page of key names. Start with cursor 0 and repeat until the returned cursor is 0.",
 		Tips:    []string{"nondeterministic_output", "request_policy:special", "response_policy:special"},
-		Difference: "Keys come in an order of ringkv's own. A key that is there during the whole scan is returned exactly once, also when leaders change or replicas move. " +
-			"A cursor that SCAN did not return may be refused. " + onlyReadable,
+		Difference: "Key order differs from Redis. A key that exists throughout the scan is returned exactly once, even if leaders " +
+			"change or replicas move. A cursor that SCAN did not return may be rejected. " + onlyReadable,
 	},
 	{
 		Name: "keys", Syntax: "pattern", Arity: 2,
 		Flags: command.ReadOnly | command.WholeDatabase, Category: command.CategoryKeyspace | command.CategoryDangerous, Scope: command.Partitions, Merge: command.MergeConcat,
 		Run:   keys,
-		Group: "generic", Since: "1.0.0", Complexity: "O(N) for N keys of the cluster",
-		Summary:    "All key names of the database that match a pattern, in one reply. With many keys SCAN is kinder to others.",
+		Group: "generic", Since: "1.0.0", Complexity: "O(N) for N keys in the cluster",
+		Summary: "Returns all keys in the database that match a pattern, in one reply. Use SCAN on large databases to avoid delaying " +
+			"other clients.",
 		Tips:       []string{"request_policy:all_shards", "nondeterministic_output_order"},
 		Difference: onlyReadable,
 	},
@@ -319,7 +321,7 @@ var Commands = []*command.Spec{
 		Flags: command.ReadOnly | command.Fast | command.WholeDatabase, Category: command.CategoryKeyspace, Scope: command.Partitions, Merge: command.MergeSum,
 		Run:   dbSize,
 		Group: "server", Since: "1.0.0", Complexity: "O(P) for P partitions",
-		Summary: "How many keys the database has.",
+		Summary: "Returns the database's key count.",
 		Tips:    []string{"request_policy:all_shards", "response_policy:agg_sum"},
 	},
 	{
@@ -328,9 +330,10 @@ var Commands = []*command.Spec{
 		Scope: command.Partitions, Merge: command.MergeOK,
 		Run:   flushAll,
 		Group: "server", Since: "1.0.0",
-		Summary:    "Deletes all keys of all databases.",
-		Tips:       []string{"request_policy:all_shards", "response_policy:all_succeeded"},
-		Difference: "On the cluster port it is atomic only within each partition. SYNC and ASYNC are the same. A user needs the right to write all keys (~*).",
+		Summary: "Deletes every key in every database.",
+		Tips:    []string{"request_policy:all_shards", "response_policy:all_succeeded"},
+		Difference: "On the cluster port, it is atomic only within each partition. SYNC and ASYNC behave the same. " +
+			"Requires write permission on all keys (~*).",
 	},
 	{
 		Name: "flushdb", Syntax: "[ASYNC | SYNC]", Arity: -1,
@@ -338,17 +341,19 @@ var Commands = []*command.Spec{
 		Scope: command.Partitions, Merge: command.MergeOK,
 		Run:   flushDatabase,
 		Group: "server", Since: "1.0.0", Complexity: "O(N) for N keys",
-		Summary:    "Deletes all keys of the database.",
-		Tips:       []string{"request_policy:all_shards", "response_policy:all_succeeded"},
-		Difference: "On the cluster port it is atomic only within each partition. SYNC and ASYNC are the same. A user needs the right to write all keys (~*).",
+		Summary: "Deletes every key in the selected database.",
+		Tips:    []string{"request_policy:all_shards", "response_policy:all_succeeded"},
+		Difference: "On the cluster port, it is atomic only within each partition. SYNC and ASYNC behave the same. " +
+			"Requires write permission on all keys (~*).",
 	},
 	{
 		Name: "swapdb", Syntax: "index1 index2", Arity: 3,
 		Flags: command.Write | command.Fast, Category: command.CategoryKeyspace | command.CategoryDangerous, Scope: command.Partitions, Merge: command.MergeOK,
 		Run:   cannotSwap,
 		Group: "server", Since: "4.0.0", Complexity: "O(N) for N keys",
-		Summary:    "Swaps the contents of two databases.",
-		Difference: "Up to 32 MiB together: more is refused. Inside of MULTI it has to be the only command. A user needs the right to write all keys (~*).",
+		Summary: "Swaps the contents of two databases.",
+		Difference: "Fails if the two databases hold more than 32 MiB in total. Inside MULTI, it must be the only command. Requires " +
+			"write permission on all keys (~*).",
 	},
 	// RINGKV.FLUSHDB [ASYNC | SYNC] is FLUSHDB in database 0 where all nodes know that there are others: builds
 	// that do not would delete those as well.

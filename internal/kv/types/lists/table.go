@@ -19,7 +19,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyInsert),
 		Run:      lPush,
 		Group:    "list", Since: "1.0.0", Complexity: "O(N) for N elements",
-		Summary: "Puts elements at the head of a list, one after the other, so that the last one is the new head. Returns the length.",
+		Summary: "Inserts elements at the head of a list one by one, so the last argument becomes the head. Returns the new length.",
 	},
 	{
 		Name: "rpush", Syntax: "key element [element ...]", Arity: -3, Format: format,
@@ -27,7 +27,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyInsert),
 		Run:      rPush,
 		Group:    "list", Since: "1.0.0", Complexity: "O(N) for N elements",
-		Summary: "Puts elements at the end of a list. Returns the length.",
+		Summary: "Appends elements to the tail of a list. Returns the new length.",
 	},
 	{
 		Name: "lpushx", Syntax: "key element [element ...]", Arity: -3, Format: format,
@@ -35,7 +35,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyInsert),
 		Run:      lPushX,
 		Group:    "list", Since: "2.2.0", Complexity: "O(N) for N elements",
-		Summary: "LPUSH, if there is such a list.",
+		Summary: "LPUSH, only if the list exists.",
 	},
 	{
 		Name: "rpushx", Syntax: "key element [element ...]", Arity: -3, Format: format,
@@ -43,7 +43,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyInsert),
 		Run:      rPushX,
 		Group:    "list", Since: "2.2.0", Complexity: "O(N) for N elements",
-		Summary: "RPUSH, if there is such a list.",
+		Summary: "RPUSH, only if the list exists.",
 	},
 	{
 		Name: "lpop", Syntax: "key [count]", Arity: -2, Format: format,
@@ -51,7 +51,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyAccess | command.KeyDelete),
 		Run:      lPop,
 		Group:    "list", Since: "1.0.0", Complexity: "O(N) for N elements",
-		Summary: "Takes the first element out of a list and returns it, or as many as you say.",
+		Summary: "Removes and returns elements from the head of a list, one by default.",
 	},
 	{
 		Name: "rpop", Syntax: "key [count]", Arity: -2, Format: format,
@@ -59,7 +59,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyAccess | command.KeyDelete),
 		Run:      rPop,
 		Group:    "list", Since: "1.0.0", Complexity: "O(N) for N elements",
-		Summary: "Takes the last element out of a list and returns it, or as many as you say.",
+		Summary: "Removes and returns elements from the tail of a list, one by default.",
 	},
 	{
 		Name: "lmpop", Syntax: "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]", Arity: -4, Format: format,
@@ -67,7 +67,7 @@ var Commands = []*command.Spec{
 		KeySpecs: []command.KeySpec{{Flags: command.KeyRW | command.KeyAccess | command.KeyDelete, Begin: 1, Step: 1, ByCount: true}},
 		Run:      lMPop,
 		Group:    "list", Since: "7.0.0", Complexity: "O(N+M) for N keys and M elements",
-		Summary:    "Takes elements out of the first of several lists that has some.",
+		Summary:    "Pops elements from the first non-empty list.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -76,7 +76,7 @@ var Commands = []*command.Spec{
 		KeySpecs: fromOneToOther,
 		Run:      lMove, Apart: lMoveApart,
 		Group: "list", Since: "6.2.0",
-		Summary:    "Moves an element from one end of a list to an end of another list, or of the same one, and returns it.",
+		Summary:    "Moves an element from either end of a list to either end of the same or another list, and returns it.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -85,7 +85,7 @@ var Commands = []*command.Spec{
 		KeySpecs: fromOneToOther,
 		Run:      rPopLPush, Apart: rPopLPushApart,
 		Group: "list", Since: "1.2.0", Deprecated: command.Deprecation{Since: "6.2.0", Instead: "LMOVE with RIGHT and LEFT"},
-		Summary:    "Moves the last element of a list to the head of another one and returns it.",
+		Summary:    "Moves the tail element of a list to the head of another list, and returns it.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -94,23 +94,23 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO),
 		Run:      lLen,
 		Group:    "list", Since: "1.0.0",
-		Summary: "How many elements a list has.",
+		Summary: "Returns a list's element count.",
 	},
 	{
 		Name: "lindex", Syntax: "key index", Arity: 3, Format: format,
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      lIndex,
-		Group:    "list", Since: "1.0.0", Complexity: "O(log(N)) for a list of N elements, wherever the element is",
-		Summary: "An element by its place: 0 is the first, -1 the last.",
+		Group:    "list", Since: "1.0.0", Complexity: "O(log(N)) for a list of N elements, at any index",
+		Summary: "Returns the element at an index: 0 is the first, -1 the last.",
 	},
 	{
 		Name: "lrange", Syntax: "key start stop", Arity: 4, Format: format,
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      lRange,
-		Group:    "list", Since: "1.0.0", Complexity: "O(log(N)+M) for M elements of a list of N",
-		Summary:    "The elements between two places, both included.",
+		Group:    "list", Since: "1.0.0", Complexity: "O(log(N)+M) for M elements returned from a list of N",
+		Summary:    "Returns the elements between two indexes, inclusive.",
 		Difference: longReply,
 	},
 	{
@@ -119,16 +119,16 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      lPos,
 		Group:    "list", Since: "6.0.6", Complexity: "O(N) for N elements before the last match",
-		Summary: "Where in a list an element is, from either end, once or as often as you say.",
+		Summary: "Finds the index of one or more occurrences of an element, searching from either end.",
 	},
 	{
 		Name: "lset", Syntax: "key index element", Arity: 4, Format: format,
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run:      lSet,
-		Group:    "list", Since: "1.0.0", Complexity: "O(log(N)) for a list of N elements, wherever the element is",
-		Summary:    "Puts another element in the place of one.",
-		Difference: "An index that needs more than 32 bits is out of range; Redis cuts it off and changes another element.",
+		Group:    "list", Since: "1.0.0", Complexity: "O(log(N)) for a list of N elements, at any index",
+		Summary:    "Replaces the element at an index.",
+		Difference: "An index that does not fit in 32 bits is out of range; Redis truncates it and changes a different element.",
 	},
 	{
 		Name: "linsert", Syntax: "key <BEFORE | AFTER> pivot element", Arity: 5, Format: format,
@@ -136,7 +136,8 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyInsert),
 		Run:      lInsert,
 		Group:    "list", Since: "2.2.0", Complexity: "O(N) for N elements before the pivot",
-		Summary: "Puts an element before or after the first one that equals the pivot. Returns the length, or -1 if there is no pivot.",
+		Summary: "Inserts an element before or after the first occurrence of the pivot. Returns the new length, or -1 if the pivot " +
+			"is not found.",
 	},
 	{
 		Name: "lrem", Syntax: "key count element", Arity: 4, Format: format,
@@ -144,19 +145,20 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyDelete),
 		Run:      lRem,
 		Group:    "list", Since: "1.0.0", Complexity: "O(N) for a list of N elements",
-		Summary: "Takes out elements that equal a given one: the first few, with a negative count the last few, with 0 all. Returns how many.",
+		Summary: "Removes the first count occurrences of an element (the last if count is negative, all if it is 0). Returns the " +
+			"number removed.",
 	},
 	{
 		Name: "ltrim", Syntax: "key start stop", Arity: 4, Format: format,
 		Flags: command.Write, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyDelete),
 		Run:      lTrim,
-		Group:    "list", Since: "1.0.0", Complexity: "O(N) for the N elements that go or that stay, whichever are fewer",
-		Summary: "Keeps the elements between two places, both included, and takes the others out.",
+		Group:    "list", Since: "1.0.0", Complexity: "O(N) for N elements removed or kept, whichever is fewer",
+		Summary: "Trims a list to the elements between two indexes, inclusive.",
 	},
 }
 
 var fromOneToOther = command.SourceAndDestination(command.KeyRW|command.KeyAccess|command.KeyDelete, command.KeyRW|command.KeyInsert)
 
 // longReply is how commands differ that return many elements.
-var longReply = fmt.Sprintf("A reply can have %d MiB.", command.MaxReplyBytes>>20)
+var longReply = fmt.Sprintf("Replies are limited to %d MiB.", command.MaxReplyBytes>>20)

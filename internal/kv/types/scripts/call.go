@@ -36,7 +36,12 @@ const (
 	errArity    = "ERR Wrong number of args calling Redis command from script"
 	errNoScript = "ERR This Redis command is not allowed from script"
 	errReadOnly = "ERR Write commands are not allowed from read-only scripts."
-	errAllKeys  = "ERR Script attempted to access all keys, and its partition has only some of them: use a database that is whole, as SELECT 1 does"
+	errAllKeys  = "ERR Script attempted to access all keys of a database that spans several partitions: " +
+		"use a single-partition database (SELECT 1)"
+
+	// errAllKeysLegacy is errAllKeys before format 5. A script can store the text, so old entries must get the same one.
+	errAllKeysLegacy = "ERR Script attempted to access all keys, and its partition has only some of them: " +
+		"use a database that is whole, as SELECT 1 does"
 
 	// maxGrowth is how many bytes the commands of a script may add. It is part of what scripts mean.
 	maxGrowth = 512 << 20
@@ -177,6 +182,9 @@ func (x *run) refuse(spec *command.Spec, args [][]byte) string {
 		wholeDatabase := c.Partitions > 1 && c.Whole && spec.Flags&command.WholeDatabase != 0 && c.Reaches(ring.Anchor(x.database))
 		if wholeDatabase || c.Partitions <= 1 && c.Reaches(nil) {
 			return ""
+		}
+		if x.dialect == lua.Legacy {
+			return errAllKeysLegacy
 		}
 		return errAllKeys
 	}

@@ -134,3 +134,12 @@ func TestAScriptCannotCallWhatIsNewerThanItsEntry(t *testing.T) {
 	require.Equal(t, "+OK", call(5, "'newer'"))
 	require.Equal(t, "+OK", call(5, "'older', 'option'"))
 }
+
+func TestAnErrorThatAScriptCanStoreKeepsItsTextInOldEntries(t *testing.T) {
+	r := replica{t, catalogtest.NewContext()}
+	r.c.Partitions = 2
+	const script = "return redis.pcall('flushall')"
+	require.Equal(t, "-ERR Script attempted to access all keys, and its partition has only some of them: "+
+		"use a database that is whole, as SELECT 1 does", r.send(4, "eval", script, "0"))
+	require.Contains(t, r.send(5, "eval", script, "0"), "use a single-partition database (SELECT 1)")
+}

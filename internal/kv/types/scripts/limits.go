@@ -85,7 +85,7 @@ func (x *run) allowedGrowth() int64 {
 
 // outOfRoom is the reply of a script that adds more than allowedGrowth.
 func (x *run) outOfRoom() string {
-	return fmt.Sprintf("%s The script adds more than the %d MiB that there is room for, and nothing that it wrote is kept.",
+	return fmt.Sprintf("%s The script added more than the %d MiB available, and its writes were rolled back.",
 		command.ErrOOM, x.allowedGrowth()>>20)
 }
 
@@ -94,7 +94,7 @@ func (x *run) execute(spec *command.Spec, args [][]byte, r *command.Reply) {
 	if x.dialect == lua.Legacy || spec.IsWrite() {
 		x.c.Execute(spec, args, r)
 	} else if most := x.limits.memoryBytes(); !x.c.ExecuteCapped(spec, args, r, int(most)) {
-		r.Error(fmt.Sprintf("ERR the reply would have more than the %d MiB of memory that a script may use: read less at once", most>>20))
+		r.Error(fmt.Sprintf("ERR the reply would exceed the script memory limit of %d MiB: read less data per command", most>>20))
 	}
 }
 
@@ -103,7 +103,7 @@ func (x *run) publish(m command.Message, r *command.Reply) {
 	const overhead = 64 // bytes of a queued message beside its channel and text
 	size, most := int64(len(m.Channel)+len(m.Text)+overhead), x.limits.memoryBytes()/2
 	if x.dialect != lua.Legacy && x.published > 0 && x.published+size > most {
-		r.Error(fmt.Sprintf("ERR a script may publish %d MiB: publish less in one script", most>>20))
+		r.Error(fmt.Sprintf("ERR a script can publish at most %d MiB: split the messages across several scripts", most>>20))
 		return
 	}
 	x.published += size

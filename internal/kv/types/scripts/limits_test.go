@@ -43,14 +43,14 @@ func TestAScriptIsHeldToTheLimitsInItsEntry(t *testing.T) {
 
 	full := limited(5, "EVAL", "redis.call('DEL', 'a1') "+fill, "0", "13", "e")
 	full.Args = full.Spec.WhenFull(full.Args, command.ErrOOM)
-	require.Regexp(t, `^-OOM .* The script adds`, apply(full), "a first delete does not lift the limit")
+	require.Regexp(t, `^-OOM .* The script added`, apply(full), "a first delete does not lift the limit")
 
 	require.Contains(t, apply(limited(5, "EVAL", "return #string.rep('x', 9 * 2^20)", "0")), "more than 8 MiB of memory")
 	const publish = "local s = string.rep('x', 1e6) for i = 1, 5 do redis.call('PUBLISH', 'c', s) end return 1"
-	require.Contains(t, apply(limited(5, "EVAL", publish, "0")), "a script may publish 4 MiB")
+	require.Contains(t, apply(limited(5, "EVAL", publish, "0")), "a script can publish at most 4 MiB")
 	require.Equal(t, ":1\r\n", apply(limited(4, "EVAL", publish, "0")))
 	const mget = "local t = {} for i = 1, 500 do t[i] = 'a1' end return #redis.call('MGET', unpack(t))"
-	require.Contains(t, apply(limited(5, "EVAL", mget, "0")), "more than the 8 MiB of memory that a script may use")
+	require.Contains(t, apply(limited(5, "EVAL", mget, "0")), "exceed the script memory limit of 8 MiB")
 }
 
 func TestAReadOnlyScriptIsDeferredWhileItsMemoryIsTaken(t *testing.T) {

@@ -7,7 +7,7 @@ import "github.com/ringkv/ringkv/internal/kv/command"
 const format = 3
 
 // order is how commands differ that return many members.
-const order = "Members come in an order of ringkv's own: integers are not sorted."
+const order = "Member order differs from Redis: integers are not sorted."
 
 // Commands are those about sets.
 var Commands = []*command.Spec{
@@ -17,7 +17,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyInsert),
 		Run:      add,
 		Group:    "set", Since: "1.0.0", Complexity: "O(N) for N members",
-		Summary: "Adds members to a set. Returns how many are new.",
+		Summary: "Adds members to a set. Returns the number of new members.",
 	},
 	{
 		Name: "srem", Syntax: "key member [member ...]", Arity: -3, Format: format,
@@ -25,7 +25,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyDelete),
 		Run:      remove,
 		Group:    "set", Since: "1.0.0", Complexity: "O(N) for N members",
-		Summary: "Takes members out of a set. Returns how many were in it.",
+		Summary: "Removes members from a set and returns the number removed.",
 	},
 	{
 		Name: "smove", Syntax: "source destination member", Arity: 4, Format: format,
@@ -33,7 +33,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.SourceAndDestination(command.KeyRW|command.KeyAccess|command.KeyDelete, command.KeyRW|command.KeyInsert),
 		Run:      move, Apart: moveApart,
 		Group: "set", Since: "1.0.0",
-		Summary:    "Takes a member out of one set and puts it into another. Returns 1 if it was there.",
+		Summary:    "Moves a member between two sets. Returns 1 if it was in the source.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -42,7 +42,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO),
 		Run:      isMember,
 		Group:    "set", Since: "1.0.0",
-		Summary: "Whether a set has a member: 1 or 0.",
+		Summary: "Returns 1 if the member is in the set, and 0 otherwise.",
 	},
 	{
 		Name: "smismember", Syntax: "key member [member ...]", Arity: -3, Format: format,
@@ -50,7 +50,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      areMembers,
 		Group:    "set", Since: "6.2.0", Complexity: "O(N) for N members",
-		Summary: "For each of several members whether a set has it.",
+		Summary: "SISMEMBER for several members.",
 	},
 	{
 		Name: "scard", Syntax: "key", Arity: 2, Format: format,
@@ -58,7 +58,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO),
 		Run:      count,
 		Group:    "set", Since: "1.0.0",
-		Summary: "How many members a set has.",
+		Summary: "Returns a set's member count.",
 	},
 	{
 		Name: "smembers", Syntax: "key", Arity: 2, Format: format,
@@ -66,7 +66,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      members,
 		Group:    "set", Since: "1.0.0", Complexity: "O(N) for N members",
-		Summary:    "All members of a set. Read a large one with SSCAN.",
+		Summary:    "Returns every member of a set. Use SSCAN for large sets.",
 		Tips:       []string{"nondeterministic_output_order"},
 		Difference: order,
 	},
@@ -76,7 +76,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      scan,
 		Group:    "set", Since: "2.8.0", Complexity: "O(N) for a count of N",
-		Summary: "Some members of a set, and the cursor to go on with.",
+		Summary: "Returns one page of a set's members, and the cursor for the next page.",
 		Tips:    []string{"nondeterministic_output"},
 	},
 	{
@@ -85,7 +85,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyAccess | command.KeyDelete),
 		Run:      pop,
 		Group:    "set", Since: "1.0.0", Complexity: "O(N) for N members",
-		Summary: "Takes a random member out of a set and returns it, or as many as you say.",
+		Summary: "Removes and returns random members of a set, one by default.",
 		Tips:    []string{"nondeterministic_output"},
 	},
 	{
@@ -94,7 +94,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      randomMember,
 		Group:    "set", Since: "1.0.0", Complexity: "O(N) for N members",
-		Summary: "A random member of a set, or several different ones. With a negative count the same may come again.",
+		Summary: "Returns distinct random members of a set, one by default. A negative count allows duplicates.",
 		Tips:    []string{"nondeterministic_output"},
 	},
 	{
@@ -102,8 +102,8 @@ var Commands = []*command.Spec{
 		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
 		KeySpecs: command.AllKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      inter,
-		Group:    "set", Since: "1.0.0", Complexity: "O(N*M) for M sets, of which the smallest has N members",
-		Summary:    "The members that all of several sets have.",
+		Group:    "set", Since: "1.0.0", Complexity: "O(N*M) for M sets and N members in the smallest",
+		Summary:    "Computes the intersection of sets.",
 		Tips:       []string{"nondeterministic_output_order"},
 		Difference: command.AcrossSlots + " " + order,
 	},
@@ -112,8 +112,8 @@ var Commands = []*command.Spec{
 		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
 		KeySpecs: []command.KeySpec{{Flags: command.KeyRO | command.KeyAccess, Begin: 1, Step: 1, ByCount: true}},
 		Run:      interCount,
-		Group:    "set", Since: "7.0.0", Complexity: "O(N*M) for M sets, of which the smallest has N members",
-		Summary:    "How many members all of several sets have. It stops to count at the limit.",
+		Group:    "set", Since: "7.0.0", Complexity: "O(N*M) for M sets and N members in the smallest",
+		Summary:    "Counts the members in the intersection of sets, stopping at LIMIT.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -121,8 +121,8 @@ var Commands = []*command.Spec{
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: intoFirst(command.KeyRW | command.KeyUpdate),
 		Run:      interStore, Length: interLength,
-		Group: "set", Since: "1.0.0", Complexity: "O(N*M) for M sets, of which the smallest has N members",
-		Summary:    "Stores the members that all of several sets have. Returns how many there are.",
+		Group: "set", Since: "1.0.0", Complexity: "O(N*M) for M sets and N members in the smallest",
+		Summary:    "Stores the result of SINTER in a destination key and returns its size.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -130,8 +130,8 @@ var Commands = []*command.Spec{
 		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
 		KeySpecs: command.AllKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      union,
-		Group:    "set", Since: "1.0.0", Complexity: "O(N) for N members of all sets",
-		Summary:    "The members that any of several sets has.",
+		Group:    "set", Since: "1.0.0", Complexity: "O(N) for N members in all sets",
+		Summary:    "Computes the union of sets.",
 		Tips:       []string{"nondeterministic_output_order"},
 		Difference: command.AcrossSlots + " " + order,
 	},
@@ -140,8 +140,8 @@ var Commands = []*command.Spec{
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: intoFirst(command.KeyOW | command.KeyUpdate),
 		Run:      unionStore, Length: unionLength,
-		Group: "set", Since: "1.0.0", Complexity: "O(N) for N members of all sets",
-		Summary:    "Stores the members that any of several sets has. Returns how many there are.",
+		Group: "set", Since: "1.0.0", Complexity: "O(N) for N members in all sets",
+		Summary:    "Stores the result of SUNION in a destination key and returns its size.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -149,8 +149,8 @@ var Commands = []*command.Spec{
 		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
 		KeySpecs: command.AllKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      diff,
-		Group:    "set", Since: "1.0.0", Complexity: "O(N*M) for M sets, of which the first has N members",
-		Summary:    "The members of the first set that no other one has.",
+		Group:    "set", Since: "1.0.0", Complexity: "O(N*M) for M sets and N members in the first",
+		Summary:    "Returns the members of the first set that are in none of the others.",
 		Tips:       []string{"nondeterministic_output_order"},
 		Difference: command.AcrossSlots + " " + order,
 	},
@@ -159,8 +159,8 @@ var Commands = []*command.Spec{
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: intoFirst(command.KeyOW | command.KeyUpdate),
 		Run:      diffStore, Length: diffLength,
-		Group: "set", Since: "1.0.0", Complexity: "O(N*M) for M sets, of which the first has N members",
-		Summary:    "Stores the members of the first set that no other one has. Returns how many there are.",
+		Group: "set", Since: "1.0.0", Complexity: "O(N*M) for M sets and N members in the first",
+		Summary:    "Stores the result of SDIFF in a destination key and returns its size.",
 		Difference: command.AcrossSlots,
 	},
 }

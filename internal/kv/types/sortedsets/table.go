@@ -21,7 +21,7 @@ var memberCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run:      zAdd,
 		Group:    "sorted-set", Since: "1.2.0", Complexity: "O(M*log(N)) for M members to add",
-		Summary: "Adds members with their scores to a sorted set, or gives new scores to those it has. Returns how many are new.",
+		Summary: "Adds members to a sorted set or updates their scores. Returns the number of new members.",
 	},
 	{
 		Name: "zincrby", Syntax: "key increment member", Arity: 4, Format: format,
@@ -29,7 +29,7 @@ var memberCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyAccess | command.KeyUpdate),
 		Run:      increaseBy,
 		Group:    "sorted-set", Since: "1.2.0", Complexity: "O(log(N))",
-		Summary: "Adds to a member's score and returns the new one. A missing member counts as 0.",
+		Summary: "Increments a member's score and returns the result. A missing member counts as 0.",
 	},
 	{
 		Name: "zrem", Syntax: "key member [member ...]", Arity: -3, Format: format,
@@ -37,7 +37,7 @@ var memberCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyDelete),
 		Run:      remove,
 		Group:    "sorted-set", Since: "1.2.0", Complexity: "O(M*log(N)) for M members to remove",
-		Summary: "Takes members out of a sorted set. Returns how many were in it.",
+		Summary: "Removes members from a sorted set and returns the number removed.",
 	},
 	{
 		Name: "zcard", Syntax: "key", Arity: 2, Format: format,
@@ -45,7 +45,7 @@ var memberCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO),
 		Run:      count,
 		Group:    "sorted-set", Since: "1.2.0",
-		Summary: "How many members a sorted set has.",
+		Summary: "Returns a sorted set's member count.",
 	},
 	{
 		Name: "zscore", Syntax: "key member", Arity: 3, Format: format,
@@ -53,7 +53,7 @@ var memberCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      score,
 		Group:    "sorted-set", Since: "1.2.0", Complexity: "O(log(N))",
-		Summary: "A member's score.",
+		Summary: "Returns a member's score.",
 	},
 	{
 		Name: "zmscore", Syntax: "key member [member ...]", Arity: -3, Format: format,
@@ -61,7 +61,7 @@ var memberCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      scores,
 		Group:    "sorted-set", Since: "6.2.0", Complexity: "O(M*log(N)) for M members",
-		Summary: "The scores of several members, null for those that are not there.",
+		Summary: "Returns the scores of several members, with null for each missing member.",
 	},
 	{
 		Name: "zrank", Syntax: "key member [WITHSCORE]", Arity: -3, Format: format,
@@ -69,7 +69,7 @@ var memberCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      rank,
 		Group:    "sorted-set", Since: "2.0.0", Complexity: "O(log(N))",
-		Summary: "How many members come before one, from the lowest score on.",
+		Summary: "Returns a member's rank, counting from 0 at the lowest score.",
 	},
 	{
 		Name: "zrevrank", Syntax: "key member [WITHSCORE]", Arity: -3, Format: format,
@@ -77,7 +77,7 @@ var memberCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      reverseRank,
 		Group:    "sorted-set", Since: "2.0.0", Complexity: "O(log(N))",
-		Summary: "How many members come before one, from the highest score on.",
+		Summary: "Returns a member's rank, counting from 0 at the highest score.",
 	},
 	{
 		Name: "zscan", Syntax: "key cursor [MATCH pattern] [COUNT count] [NOSCORES]", Arity: -3, Format: format,
@@ -85,9 +85,9 @@ var memberCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      scan,
 		Group:    "sorted-set", Since: "2.8.0", Complexity: "O(M) for a count of M",
-		Summary:    "Some members of a sorted set with their scores, and the cursor to go on with.",
+		Summary:    "Returns one page of a sorted set's members and scores, and the cursor for the next page.",
 		Tips:       []string{"nondeterministic_output"},
-		Difference: "Takes NOSCORES too, as in Valkey 8.",
+		Difference: "Also accepts NOSCORES, as in Valkey 8.",
 	},
 	{
 		Name: "zrandmember", Syntax: "key [count [WITHSCORES]]", Arity: -2, Format: format,
@@ -95,7 +95,7 @@ var memberCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      randomMember,
 		Group:    "sorted-set", Since: "6.2.0", Complexity: "O(M*log(N)) for M members to return",
-		Summary: "A random member of a sorted set, or several different ones. With a negative count the same may come again.",
+		Summary: "Returns distinct random members of a sorted set, one by default. A negative count allows duplicates.",
 		Tips:    []string{"nondeterministic_output"},
 	},
 	{
@@ -104,7 +104,7 @@ var memberCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyAccess | command.KeyDelete),
 		Run:      popMin,
 		Group:    "sorted-set", Since: "5.0.0", Complexity: "O(M*log(N)) for M members to return",
-		Summary: "Takes the member with the lowest score out of a sorted set and returns both, or as many as you say.",
+		Summary: "Removes and returns the lowest-scoring members with their scores, one by default.",
 	},
 	{
 		Name: "zpopmax", Syntax: "key [count]", Arity: -2, Format: format,
@@ -112,7 +112,7 @@ var memberCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyAccess | command.KeyDelete),
 		Run:      popMax,
 		Group:    "sorted-set", Since: "5.0.0", Complexity: "O(M*log(N)) for M members to return",
-		Summary: "Takes the member with the highest score out of a sorted set and returns both, or as many as you say.",
+		Summary: "Removes and returns the highest-scoring members with their scores, one by default.",
 	},
 	{
 		Name: "zmpop", Syntax: "numkeys key [key ...] <MIN | MAX> [COUNT count]", Arity: -4, Format: format,
@@ -120,7 +120,7 @@ var memberCommands = []*command.Spec{
 		KeySpecs: countedKeys(1, command.KeyRW|command.KeyAccess|command.KeyDelete),
 		Run:      mPop,
 		Group:    "sorted-set", Since: "7.0.0", Complexity: "O(K+M*log(N)) for K keys and M members to return",
-		Summary:    "Takes members with the lowest or the highest scores out of the first of several sorted sets that has some.",
+		Summary:    "Pops the lowest- or highest-scoring members from the first non-empty sorted set.",
 		Difference: command.AcrossSlots,
 	},
 }

@@ -4,9 +4,9 @@ import "github.com/ringkv/ringkv/internal/kv/command"
 
 // The complexities of commands that combine several keys.
 const (
-	unionComplexity = "O(N+M*log(M)) for N members of all keys and M of the result"
-	interComplexity = "O(N*K+M*log(M)) for K keys, of which the smallest has N members, and M members of the result"
-	diffComplexity  = "O(N*K+M*log(M)) for K keys, of which the first has N members, and M members of the result"
+	unionComplexity = "O(N+M*log(M)) for N members in all keys and M in the result"
+	interComplexity = "O(N*K+M*log(M)) for K keys, N members in the smallest and M in the result"
+	diffComplexity  = "O(N*K+M*log(M)) for K keys, N members in the first and M in the result"
 )
 
 var combiningCommands = []*command.Spec{
@@ -18,7 +18,7 @@ var combiningCommands = []*command.Spec{
 		KeySpecs: countedKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      zUnion,
 		Group:    "sorted-set", Since: "6.2.0", Complexity: unionComplexity,
-		Summary:    "The members that any of several sorted sets has. Their scores are added up unless you say otherwise.",
+		Summary:    "Computes the union of sorted sets. Scores are summed by default.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -29,7 +29,7 @@ var combiningCommands = []*command.Spec{
 		KeySpecs: countedKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      zInter,
 		Group:    "sorted-set", Since: "6.2.0", Complexity: interComplexity,
-		Summary:    "The members that all of several sorted sets have. Their scores are added up unless you say otherwise.",
+		Summary:    "Computes the intersection of sorted sets. Scores are summed by default.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -38,7 +38,7 @@ var combiningCommands = []*command.Spec{
 		KeySpecs: countedKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      zDiff,
 		Group:    "sorted-set", Since: "6.2.0", Complexity: diffComplexity,
-		Summary:    "The members of the first sorted set that no other one has.",
+		Summary:    "Returns the members of the first sorted set that are in none of the others.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -46,8 +46,8 @@ var combiningCommands = []*command.Spec{
 		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
 		KeySpecs: countedKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      interCount,
-		Group:    "sorted-set", Since: "7.0.0", Complexity: "O(N*K) for K keys, of which the smallest has N members",
-		Summary:    "How many members all of several sorted sets have. It stops to count at the limit.",
+		Group:    "sorted-set", Since: "7.0.0", Complexity: "O(N*K) for K keys and N members in the smallest",
+		Summary:    "Counts the members in the intersection of sorted sets, stopping at LIMIT.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -58,7 +58,7 @@ var combiningCommands = []*command.Spec{
 		KeySpecs: intoFirst,
 		Run:      unionStore, Length: unionLength,
 		Group: "sorted-set", Since: "2.0.0", Complexity: unionComplexity,
-		Summary:    "Stores what ZUNION returns. Returns how many members there are.",
+		Summary:    "Stores the result of ZUNION in a destination key and returns its size.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -69,7 +69,7 @@ var combiningCommands = []*command.Spec{
 		KeySpecs: intoFirst,
 		Run:      interStore, Length: interLength,
 		Group: "sorted-set", Since: "2.0.0", Complexity: interComplexity,
-		Summary:    "Stores what ZINTER returns. Returns how many members there are.",
+		Summary:    "Stores the result of ZINTER in a destination key and returns its size.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -78,7 +78,7 @@ var combiningCommands = []*command.Spec{
 		KeySpecs: intoFirst,
 		Run:      diffStore, Length: diffLength,
 		Group: "sorted-set", Since: "6.2.0", Complexity: diffComplexity,
-		Summary:    "Stores what ZDIFF returns. Returns how many members there are.",
+		Summary:    "Stores the result of ZDIFF in a destination key and returns its size.",
 		Difference: command.AcrossSlots,
 	},
 }

@@ -6,7 +6,8 @@ const (
 	// rangeComplexity is that of commands that return what follows each other.
 	rangeComplexity = "O(log(N)+M) for M members to return"
 	// byOrder is how intervals of names differ.
-	byOrder = "Where different scores keep members out of the order of their names, others may come than in Redis, which promises nothing then either."
+	byOrder = "If the scores differ and put members out of lexicographic order, the result can differ from Redis, where it is also " +
+		"unspecified."
 )
 
 var rangeCommands = []*command.Spec{
@@ -16,7 +17,7 @@ var rangeCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      zRange,
 		Group:    "sorted-set", Since: "1.2.0", Complexity: rangeComplexity,
-		Summary:    "Members that follow each other: from one place to another, or between two scores or two names.",
+		Summary:    "Returns a range of members by rank, by score or in lexicographic order.",
 		Difference: byOrder,
 	},
 	{
@@ -25,7 +26,7 @@ var rangeCommands = []*command.Spec{
 		KeySpecs: command.SourceAndDestination(command.KeyOW|command.KeyUpdate, command.KeyRO|command.KeyAccess),
 		Run:      rangeStore, Length: rangeLength,
 		Group: "sorted-set", Since: "6.2.0", Complexity: "O(M*log(N)) for M members to store",
-		Summary:    "Stores what ZRANGE returns. Returns how many members there are.",
+		Summary:    "Stores the result of ZRANGE in a destination key and returns its size.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -35,7 +36,7 @@ var rangeCommands = []*command.Spec{
 		Run:      reverseRange,
 		Group:    "sorted-set", Since: "1.2.0", Complexity: rangeComplexity,
 		Deprecated: command.Deprecation{Since: "6.2.0", Instead: "ZRANGE with REV"},
-		Summary:    "Members from one place to another, from the highest score on.",
+		Summary:    "Returns a range of members by rank, highest score first.",
 	},
 	{
 		Name: "zrangebyscore", Syntax: "key min max [WITHSCORES] [LIMIT offset count]", Arity: -4, Format: format,
@@ -44,7 +45,7 @@ var rangeCommands = []*command.Spec{
 		Run:      rangeByScore,
 		Group:    "sorted-set", Since: "1.0.5", Complexity: rangeComplexity,
 		Deprecated: command.Deprecation{Since: "6.2.0", Instead: "ZRANGE with BYSCORE"},
-		Summary:    "Members between two scores.",
+		Summary:    "Returns the members between two scores.",
 	},
 	{
 		Name: "zrevrangebyscore", Syntax: "key max min [WITHSCORES] [LIMIT offset count]", Arity: -4, Format: format,
@@ -53,7 +54,7 @@ var rangeCommands = []*command.Spec{
 		Run:      reverseRangeByScore,
 		Group:    "sorted-set", Since: "2.2.0", Complexity: rangeComplexity,
 		Deprecated: command.Deprecation{Since: "6.2.0", Instead: "ZRANGE with REV and BYSCORE"},
-		Summary:    "Members between two scores, from the highest on.",
+		Summary:    "Returns the members between two scores, highest score first.",
 	},
 	{
 		Name: "zrangebylex", Syntax: "key min max [LIMIT offset count]", Arity: -4, Format: format,
@@ -62,7 +63,7 @@ var rangeCommands = []*command.Spec{
 		Run:      rangeByName,
 		Group:    "sorted-set", Since: "2.8.9", Complexity: rangeComplexity,
 		Deprecated: command.Deprecation{Since: "6.2.0", Instead: "ZRANGE with BYLEX"},
-		Summary:    "Members between two names, if all have the same score.",
+		Summary:    "Returns a lexicographic range of members. All members must have the same score.",
 		Difference: byOrder,
 	},
 	{
@@ -72,7 +73,7 @@ var rangeCommands = []*command.Spec{
 		Run:      reverseRangeByName,
 		Group:    "sorted-set", Since: "2.8.9", Complexity: rangeComplexity,
 		Deprecated: command.Deprecation{Since: "6.2.0", Instead: "ZRANGE with REV and BYLEX"},
-		Summary:    "Members between two names, the last one first, if all have the same score.",
+		Summary:    "Returns a lexicographic range of members in reverse order. All members must have the same score.",
 		Difference: byOrder,
 	},
 	{
@@ -81,7 +82,7 @@ var rangeCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      countByScore,
 		Group:    "sorted-set", Since: "2.0.0", Complexity: "O(log(N))",
-		Summary: "How many members are between two scores.",
+		Summary: "Counts the members between two scores.",
 	},
 	{
 		Name: "zlexcount", Syntax: "key min max", Arity: 4, Format: format,
@@ -89,7 +90,7 @@ var rangeCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      countByName,
 		Group:    "sorted-set", Since: "2.8.9", Complexity: "O(log(N))",
-		Summary:    "How many members are between two names, if all have the same score.",
+		Summary:    "Counts the members in a lexicographic range. All members must have the same score.",
 		Difference: byOrder,
 	},
 	{
@@ -98,7 +99,7 @@ var rangeCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyDelete),
 		Run:      removeByRank,
 		Group:    "sorted-set", Since: "2.0.0", Complexity: "O(M*log(N)) for M members to remove",
-		Summary: "Takes out the members from one place to another. Returns how many there were.",
+		Summary: "Removes the members between two ranks and returns the number removed.",
 	},
 	{
 		Name: "zremrangebyscore", Syntax: "key min max", Arity: 4, Format: format,
@@ -106,7 +107,7 @@ var rangeCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyDelete),
 		Run:      removeByScore,
 		Group:    "sorted-set", Since: "1.2.0", Complexity: "O(M*log(N)) for M members to remove",
-		Summary: "Takes out the members between two scores. Returns how many there were.",
+		Summary: "Removes the members between two scores and returns the number removed.",
 	},
 	{
 		Name: "zremrangebylex", Syntax: "key min max", Arity: 4, Format: format,
@@ -114,7 +115,7 @@ var rangeCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyDelete),
 		Run:      removeByName,
 		Group:    "sorted-set", Since: "2.8.9", Complexity: "O(M*log(N)) for M members to remove",
-		Summary:    "Takes out the members between two names, if all have the same score. Returns how many there were.",
+		Summary:    "Removes a lexicographic range of members and returns the number removed. All members must have the same score.",
 		Difference: byOrder,
 	},
 }

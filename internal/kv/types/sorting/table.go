@@ -10,11 +10,11 @@ import (
 
 const (
 	category   = command.CategorySet | command.CategorySortedSet | command.CategoryList | command.CategoryDangerous
-	complexity = "O(N*log(N)) for N elements, and O(N) for N elements returned if nothing is sorted"
+	complexity = "O(N*log(N)) for N elements, or O(N) for N elements returned without sorting"
 )
 
-var difference = fmt.Sprintf("On the port for cluster mode, a pattern with a * in BY or GET begins with the hash tag of the key, such as {tag}, unless the database is whole. "+
-	"Up to %d elements are sorted, and a result can have %d MiB.", maxSorted, command.MaxReplyBytes>>20)
+var difference = fmt.Sprintf("On the cluster port, a BY or GET pattern that contains * must start with the key's hash tag, "+
+	"such as {tag}, except in a single-partition database. Sorts at most %d elements, and the result is limited to %d MiB.", maxSorted, command.MaxReplyBytes>>20)
 
 // sortFormat returns the format of batches from which on builds find what patterns name in databases above 0.
 func sortFormat(args [][]byte) int {
@@ -37,8 +37,9 @@ var Commands = []*command.Spec{
 		}),
 		Run: sortAndStore, Length: storedLength, LaterFormat: sortFormat, Reaching: true, ReachesOut: leavesSlot,
 		Group: "generic", Since: "1.0.0", Complexity: complexity,
-		Summary:    "Sorts the elements of a list, set or sorted set, by themselves or by other keys, and returns or stores them or what belongs to them.",
-		Difference: difference + " Prefer SORT_RO where you store nothing: SORT is written to the log.",
+		Summary: "Sorts a list, set or sorted set by its elements or by external keys, and returns or stores the elements or the " +
+			"values looked up with GET.",
+		Difference: difference + " Use SORT_RO unless you need STORE, because SORT is written to the log.",
 	},
 	{
 		Name:   "sort_ro",
@@ -48,7 +49,7 @@ var Commands = []*command.Spec{
 		KeySpecs: readKeySpecs,
 		Run:      sortAndReply, Reaching: true, ReachesOut: leavesSlot,
 		Group: "generic", Since: "7.0.0", Complexity: complexity,
-		Summary:    "SORT without STORE, so that replicas can answer it.",
+		Summary:    "SORT without STORE, so that replicas can serve it.",
 		Difference: difference,
 	},
 }

@@ -15,10 +15,10 @@ const format = 4
 var (
 	nondeterministic = []string{"nondeterministic_output"}
 
-	longReply = fmt.Sprintf("A reply can have %d MiB.", command.MaxReplyBytes>>20)
-	shortRead = fmt.Sprintf("A reply ends after about %d MiB: read on from its last ID.", readBytes>>20)
-	inNodes   = fmt.Sprintf("With ~ it takes out whole hundreds of entries, as Redis does with its defaults; stream-node-max-entries changes nothing. "+
-		"An entry can have %d MiB.", maxEntryBytes>>20)
+	longReply = fmt.Sprintf("Replies are limited to %d MiB.", command.MaxReplyBytes>>20)
+	shortRead = fmt.Sprintf("A reply is truncated at about %d MiB; continue from its last ID.", readBytes>>20)
+	inNodes   = fmt.Sprintf("With ~, entries are trimmed in multiples of stream-node-max-entries (100 by default), as in Redis. "+
+		"An entry is limited to %d MiB.", maxEntryBytes>>20)
 )
 
 // keysAfterStreams are behind the word STREAMS, and followed by as many IDs.
@@ -40,8 +40,9 @@ var Commands = []*command.Spec{
 			Notes: "UPDATE instead of INSERT because of the optional trimming feature",
 		}},
 		Run:   xAdd,
-		Group: "stream", Since: "5.0.0", Complexity: "O(1), and O(N) for N entries that it takes out",
-		Summary:    "Adds an entry to the end of a stream, which is made if there is none, and returns its ID. May take out the first ones.",
+		Group: "stream", Since: "5.0.0", Complexity: "O(1), plus O(N) for N entries trimmed",
+		Summary: "Appends an entry to a stream, creating the stream if needed, and returns the entry's ID. Optionally trims the " +
+			"oldest entries.",
 		Tips:       nondeterministic,
 		Difference: inNodes,
 	},
@@ -50,8 +51,8 @@ var Commands = []*command.Spec{
 		Flags: command.Write, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyDelete),
 		Run:      xTrim,
-		Group:    "stream", Since: "5.0.0", Complexity: "O(N) for N entries that it takes out",
-		Summary:    "Takes out the first entries of a stream: all but so many, or those below an ID. Returns how many.",
+		Group:    "stream", Since: "5.0.0", Complexity: "O(N) for N entries trimmed",
+		Summary:    "Trims a stream's oldest entries to a maximum length or a minimum ID. Returns the number removed.",
 		Tips:       nondeterministic,
 		Difference: inNodes,
 	},
@@ -61,7 +62,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyDelete),
 		Run:      xDel,
 		Group:    "stream", Since: "5.0.0", Complexity: "O(log(N)) for each ID",
-		Summary: "Deletes entries by ID and returns how many there were. A stream without entries stays.",
+		Summary: "Deletes entries by ID and returns the number deleted. An empty stream is not deleted.",
 	},
 	{
 		Name: "xlen", Syntax: "key", Arity: 2, Format: format,
@@ -69,15 +70,15 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO),
 		Run:      xLen,
 		Group:    "stream", Since: "5.0.0",
-		Summary: "How many entries a stream has.",
+		Summary: "Returns a stream's entry count.",
 	},
 	{
 		Name: "xrange", Syntax: "key start end [COUNT count]", Arity: -4, Format: format,
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      xRange,
-		Group:    "stream", Since: "5.0.0", Complexity: "O(log(N)+M) for M entries of a stream of N",
-		Summary:    "The entries between two IDs. - is the lowest one, + the highest, and an ID behind ( is left out.",
+		Group:    "stream", Since: "5.0.0", Complexity: "O(log(N)+M) for M entries returned from a stream of N",
+		Summary:    "Returns the entries between two IDs. Use - for the lowest ID, + for the highest, and a ( prefix to exclude an ID.",
 		Difference: longReply,
 	},
 	{
@@ -85,8 +86,8 @@ var Commands = []*command.Spec{
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      xRevRange,
-		Group:    "stream", Since: "5.0.0", Complexity: "O(log(N)+M) for M entries of a stream of N",
-		Summary:    "XRANGE the other way: the last entry comes first.",
+		Group:    "stream", Since: "5.0.0", Complexity: "O(log(N)+M) for M entries returned from a stream of N",
+		Summary:    "XRANGE in reverse order, newest entry first.",
 		Difference: longReply,
 	},
 	{
@@ -94,9 +95,10 @@ var Commands = []*command.Spec{
 		Flags: command.ReadOnly | command.Blocking, Category: command.CategoryStream | command.CategoryBlocking, Scope: command.Keys, Merge: command.MergeFound,
 		KeySpecs: keysAfterStreams(),
 		Run:      xRead, Pause: Pause,
-		Group: "stream", Since: "5.0.0", Complexity: "O(log(N)+M) for M entries of a stream of N",
-		Summary:    "The entries of several streams after an ID each; $ is the last one now, and + returns that. Waits for some if there are none; 0 is for ever.",
-		Difference: "Keys may lie in any slots, but for cluster clients. " + shortRead,
+		Group: "stream", Since: "5.0.0", Complexity: "O(log(N)+M) for M entries returned from a stream of N",
+		Summary: "Returns the entries after a given ID from each stream. $ means the current last ID, and + returns the last entry. " +
+			"BLOCK waits for new entries, indefinitely if 0.",
+		Difference: "Keys can be in any slots, except on the cluster port. " + shortRead,
 	},
 	{
 		Name: "xreadgroup", Syntax: "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...]",
@@ -104,9 +106,11 @@ var Commands = []*command.Spec{
 		Flags: command.Write | command.Blocking, Category: command.CategoryStream | command.CategoryBlocking, Scope: command.Keys, Merge: command.MergeFound,
 		KeySpecs: keysAfterStreams(),
 		Run:      xReadGroup, Pause: Pause, Wait: Pause, Awaits: store.Stream,
-		Group: "stream", Since: "5.0.0", Complexity: "O(M*log(N)) for M entries of a stream of N",
-		Summary: "Gives a consumer entries that no other of its group has got, for the ID >. For any other ID, those that it has got after it and not acknowledged.",
-		Difference: "Keys may lie in any slots, but for cluster clients. A client that waits for keys of several partitions gets entries of one of them. " +
+		Group: "stream", Since: "5.0.0", Complexity: "O(M*log(N)) for M entries returned from a stream of N",
+		Summary: "With the ID >, delivers entries that the consumer group has not yet received. With any other ID, returns the " +
+			"consumer's pending entries after that ID.",
+		Difference: "Keys can be in any slots, except on the cluster port. A client blocked on keys in several partitions receives " +
+			"entries from only one partition. " +
 			shortRead,
 	},
 	{
@@ -115,16 +119,17 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run:      xAck,
 		Group:    "stream", Since: "5.0.0", Complexity: "O(log(N)) for each ID",
-		Summary: "Notes that a group is done with entries. Returns how many of them it had and had not acknowledged yet.",
+		Summary: "Acknowledges entries for a consumer group. Returns the number that were pending.",
 	},
 	{
 		Name: "xpending", Syntax: "key group [[IDLE min-idle-time] start end count [consumer]]", Arity: -3, Format: format,
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      xPending,
-		Group:    "stream", Since: "5.0.0", Complexity: "O(log(N)+M) for M entries that it looks at",
-		Summary: "What a group has got and not acknowledged: in short, or entry by entry with its consumer.",
-		Tips:    nondeterministic,
+		Group:    "stream", Since: "5.0.0", Complexity: "O(log(N)+M) for M entries scanned",
+		Summary: "Returns a consumer group's pending (delivered but unacknowledged) entries, as a summary or individually with " +
+			"their consumers.",
+		Tips: nondeterministic,
 	},
 	{
 		Name: "xclaim", Syntax: "key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]",
@@ -133,7 +138,7 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run:      xClaim,
 		Group:    "stream", Since: "5.0.0", Complexity: "O(log(N)) for each ID",
-		Summary:    "Gives entries to a consumer which another one has had for too long.",
+		Summary:    "Transfers pending entries that have been idle for at least min-idle-time to a consumer.",
 		Tips:       nondeterministic,
 		Difference: shortRead,
 	},
@@ -142,8 +147,8 @@ var Commands = []*command.Spec{
 		Flags: command.Write | command.Fast, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyDelete),
 		Run:      xAutoClaim,
-		Group:    "stream", Since: "6.2.0", Complexity: "O(M*log(N)) for M entries that it looks at",
-		Summary:    "XCLAIM for whatever has waited for too long, from an ID on. Returns where to go on.",
+		Group:    "stream", Since: "6.2.0", Complexity: "O(M*log(N)) for M entries scanned",
+		Summary:    "Scans pending entries from a start ID and claims the idle ones, like XCLAIM. Returns the cursor for the next call.",
 		Tips:       nondeterministic,
 		Difference: shortRead,
 	},
@@ -153,12 +158,12 @@ var Commands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run:      xSetID,
 		Group:    "stream", Since: "5.0.0",
-		Summary: "Sets the ID above which the next entry of a stream is. For programs that copy streams.",
+		Summary: "Sets a stream's last ID, which new entries must exceed. Intended for tools that copy streams.",
 	},
 	{
 		Name: "xgroup", Arity: -2,
 		Group: "stream", Since: "5.0.0",
-		Summary: "Makes groups of consumers, changes and deletes them.",
+		Summary: "Manages consumer groups.",
 		Subcommands: []*command.Spec{
 			{
 				Name: "create", Syntax: "key group <id | $> [MKSTREAM] [ENTRIESREAD entries-read]", Arity: -5, Format: format,
@@ -166,7 +171,7 @@ var Commands = []*command.Spec{
 				KeySpecs: command.KeyAt(2, command.KeyRW|command.KeyInsert),
 				Run:      createGroup,
 				Since:    "5.0.0",
-				Summary:  "Makes a group that gets the entries after an ID; $ is the last one now.",
+				Summary:  "Creates a consumer group that receives the entries after an ID. $ means the current last ID.",
 			},
 			{
 				Name: "setid", Syntax: "key group <id | $> [ENTRIESREAD entries-read]", Arity: -5, Format: format,
@@ -174,15 +179,15 @@ var Commands = []*command.Spec{
 				KeySpecs: command.KeyAt(2, command.KeyRW|command.KeyUpdate),
 				Run:      setGroupID,
 				Since:    "5.0.0",
-				Summary:  "Has a group go on after another ID.",
+				Summary:  "Changes the ID after which a consumer group continues reading.",
 			},
 			{
 				Name: "destroy", Syntax: "key group", Arity: 4, Format: format,
 				Flags: command.Write, Scope: command.Key, Category: command.CategoryStream,
 				KeySpecs: command.KeyAt(2, command.KeyRW|command.KeyDelete),
 				Run:      destroyGroup,
-				Since:    "5.0.0", Complexity: "O(N) for N entries that it has not acknowledged",
-				Summary: "Deletes a group, whatever it has not acknowledged.",
+				Since:    "5.0.0", Complexity: "O(N) for N pending entries",
+				Summary: "Deletes a consumer group, even if it has pending entries.",
 			},
 			{
 				Name: "createconsumer", Syntax: "key group consumer", Arity: 5, Format: format,
@@ -190,7 +195,7 @@ var Commands = []*command.Spec{
 				KeySpecs: command.KeyAt(2, command.KeyRW|command.KeyInsert),
 				Run:      createConsumer,
 				Since:    "6.2.0",
-				Summary:  "Makes a consumer of a group. Those that read are made by themselves.",
+				Summary:  "Adds a consumer to a group. XREADGROUP also creates consumers automatically.",
 			},
 			{
 				Name: "delconsumer", Syntax: "key group consumer", Arity: 5, Format: format,
@@ -198,20 +203,20 @@ var Commands = []*command.Spec{
 				KeySpecs: command.KeyAt(2, command.KeyRW|command.KeyDelete),
 				Run:      deleteConsumer,
 				Since:    "5.0.0",
-				Summary:  "Deletes a consumer. What it has not acknowledged is given to nobody any more; returns how much that is.",
+				Summary:  "Deletes a consumer and discards its pending entries. Returns the number discarded.",
 			},
 			{
 				Name: "help", Arity: 2,
 				Flags: command.Loading | command.Stale, Category: command.CategoryStream,
 				Since:   "5.0.0",
-				Summary: "Lists the subcommands with a line about each.",
+				Summary: "Describes each subcommand.",
 			},
 		},
 	},
 	{
 		Name: "xinfo", Arity: -2,
 		Group: "stream", Since: "5.0.0",
-		Summary: "What there is to know of streams, groups and consumers.",
+		Summary: "Inspects streams, consumer groups and consumers.",
 		Subcommands: []*command.Spec{
 			{
 				Name: "stream", Syntax: "key [FULL [COUNT count]]", Arity: -3, Format: format,
@@ -219,8 +224,8 @@ var Commands = []*command.Spec{
 				KeySpecs:   command.KeyAt(2, command.KeyRO|command.KeyAccess),
 				Run:        infoStream,
 				Since:      "5.0.0",
-				Summary:    "A stream: its length, its IDs, and with FULL what it has and what groups have of it.",
-				Difference: "The numbers of radix-tree keys and nodes are about those that Redis would have.",
+				Summary:    "Returns a stream's length and IDs. FULL adds its entries and the state of its consumer groups.",
+				Difference: "The radix tree key and node counts approximate those of Redis.",
 			},
 			{
 				Name: "groups", Syntax: "key", Arity: 3, Format: format,
@@ -228,7 +233,7 @@ var Commands = []*command.Spec{
 				KeySpecs: command.KeyAt(2, command.KeyRO|command.KeyAccess),
 				Run:      infoGroups,
 				Since:    "5.0.0",
-				Summary:  "The groups of a stream, with how many entries each has not got yet.",
+				Summary:  "Lists a stream's consumer groups with their lag.",
 			},
 			{
 				Name: "consumers", Syntax: "key group", Arity: 4, Format: format,
@@ -236,14 +241,14 @@ var Commands = []*command.Spec{
 				KeySpecs: command.KeyAt(2, command.KeyRO|command.KeyAccess),
 				Run:      infoConsumers,
 				Since:    "5.0.0",
-				Summary:  "The consumers of a group, with how much each has not acknowledged, and since when it is idle.",
+				Summary:  "Lists a group's consumers with their pending count and idle time.",
 				Tips:     nondeterministic,
 			},
 			{
 				Name: "help", Arity: 2,
 				Flags: command.Loading | command.Stale, Category: command.CategoryStream,
 				Since:   "5.0.0",
-				Summary: "Lists the subcommands with a line about each.",
+				Summary: "Describes each subcommand.",
 			},
 		},
 	},

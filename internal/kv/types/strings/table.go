@@ -11,7 +11,7 @@ import (
 var Commands = slices.Concat(stringCommands, bitmapCommands)
 
 // longest is how the commands differ that put a value together.
-const longest = "The value may become 64 MiB long, as a client can send it; Redis allows 512 MiB."
+const longest = "Values are limited to 64 MiB, like arguments; Redis allows 512 MiB."
 
 var stringCommands = []*command.Spec{
 	{
@@ -31,8 +31,9 @@ var stringCommands = []*command.Spec{
 		KeySpecs: setKeySpecs,
 		Run:      set,
 		Group:    "string", Since: "1.0.0",
-		Summary:    "Stores a value, whatever the key held before. Options make it conditional, let it expire, or return the old value.",
-		Difference: "Takes IFEQ too, as in Valkey 8.1.",
+		Summary: "Stores a value, replacing any existing value of any type. Options add a condition, set an expiration or return " +
+			"the old value.",
+		Difference: "Also accepts IFEQ, as in Valkey 8.1.",
 	},
 	{
 		Name: "getex", Syntax: "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST]", Arity: -2,
@@ -42,7 +43,7 @@ var stringCommands = []*command.Spec{
 		},
 		Run:   getEx,
 		Group: "string", Since: "6.2.0",
-		Summary: "Returns a value and changes when the key expires.",
+		Summary: "Returns a key's value and updates its expiration.",
 	},
 	{
 		Name: "getdel", Syntax: "key", Arity: 2,
@@ -74,7 +75,7 @@ var stringCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyOW | command.KeyUpdate),
 		Run:      setEx,
 		Group:    "string", Since: "2.0.0", Deprecated: command.Deprecation{Since: "2.6.12", Instead: "SET with EX"},
-		Summary: "Stores a value that expires after a number of seconds.",
+		Summary: "Stores a value with a TTL in seconds.",
 	},
 	{
 		Name: "psetex", Syntax: "key milliseconds value", Arity: 4,
@@ -82,7 +83,7 @@ var stringCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyOW | command.KeyUpdate),
 		Run:      pSetEx,
 		Group:    "string", Since: "2.6.0", Deprecated: command.Deprecation{Since: "2.6.12", Instead: "SET with PX"},
-		Summary: "Stores a value that expires after a number of milliseconds.",
+		Summary: "Stores a value with a TTL in milliseconds.",
 	},
 	{
 		Name: "mget", Syntax: "key [key ...]", Arity: -2,
@@ -90,7 +91,7 @@ var stringCommands = []*command.Spec{
 		KeySpecs: command.AllKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      mGet,
 		Group:    "string", Since: "1.0.0", Complexity: "O(N) for N keys",
-		Summary:    "Returns the values of several keys, null for those that do not exist.",
+		Summary:    "Returns the values of several keys, with null for each missing key.",
 		Tips:       []string{"request_policy:multi_shard"},
 		Difference: command.EachPartition,
 	},
@@ -100,7 +101,7 @@ var stringCommands = []*command.Spec{
 		KeySpecs: command.AllKeys(2, command.KeyOW|command.KeyUpdate),
 		Run:      mSet,
 		Group:    "string", Since: "1.0.1", Complexity: "O(N) for N keys",
-		Summary:    "Stores several keys and their values.",
+		Summary:    "Stores values under several keys.",
 		Tips:       []string{"request_policy:multi_shard", "response_policy:all_succeeded"},
 		Difference: command.AcrossSlots,
 	},
@@ -110,7 +111,7 @@ var stringCommands = []*command.Spec{
 		KeySpecs: command.AllKeys(2, command.KeyOW|command.KeyInsert),
 		Run:      mSetNX,
 		Group:    "string", Since: "1.0.1", Complexity: "O(N) for N keys",
-		Summary:    "Stores several keys if none of them exists yet.",
+		Summary:    "Stores values under several keys, only if none of the keys exists.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -121,9 +122,9 @@ var stringCommands = []*command.Spec{
 		KeySpecs: msetexKeySpecs, Together: msetexIsConditional,
 		Run:   mSetEx,
 		Group: "string", Since: "8.4.0", Complexity: "O(N) for N keys",
-		Summary:    "Stores several keys that expire at the same time.",
+		Summary:    "Stores values under several keys with a shared expiration.",
 		Tips:       []string{"request_policy:multi_shard", "response_policy:all_succeeded"},
-		Difference: "As in Redis 8.4. Without NX and XX the keys may lie in several slots, and those of each partition are set together.",
+		Difference: "As in Redis 8.4. Without NX or XX, the keys can be in different slots, and the write is atomic within each partition.",
 	},
 	{
 		Name: "delifeq", Syntax: "key value", Arity: 3,
@@ -131,7 +132,7 @@ var stringCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRM | command.KeyAccess | command.KeyDelete),
 		Run:      delIfEq,
 		Group:    "string", Since: "9.0.0",
-		Summary:    "Deletes a key if it still has a certain value: the safe way to give a lock back.",
+		Summary:    "Deletes a key only if it has the given value. Use it to release a lock safely.",
 		Difference: "As in Valkey 9.",
 	},
 	{
@@ -140,7 +141,7 @@ var stringCommands = []*command.Spec{
 		KeySpecs: []command.KeySpec{{Flags: command.KeyRO | command.KeyAccess, Begin: 1, Last: 1, Step: 1}},
 		Run:      lcs,
 		Group:    "string", Since: "7.0.0", Complexity: "O(N*M) for values of N and M bytes",
-		Summary:    "The longest sequence of bytes that two values share, in order but not necessarily side by side.",
+		Summary:    "Returns the longest common subsequence of two values.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -149,15 +150,15 @@ var stringCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO),
 		Run:      strLen,
 		Group:    "string", Since: "2.2.0",
-		Summary: "How many bytes a value has.",
+		Summary: "Returns a value's length in bytes.",
 	},
 	{
 		Name: "append", Syntax: "key value", Arity: 3,
 		Flags: command.Write | command.DenyOOM | command.Fast, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyInsert),
 		Run:      appendValue,
-		Group:    "string", Since: "2.0.0", Complexity: "O(N) for N bytes of the new value",
-		Summary:    "Adds bytes to the end of a value.",
+		Group:    "string", Since: "2.0.0", Complexity: "O(N) for a resulting value of N bytes",
+		Summary:    "Appends bytes to a value.",
 		Difference: longest,
 	},
 	{
@@ -166,7 +167,7 @@ var stringCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      getRange,
 		Group:    "string", Since: "2.4.0", Complexity: "O(N) for N bytes returned",
-		Summary: "A part of a value, by the positions of its first and last byte.",
+		Summary: "Returns the substring between two byte offsets, inclusive.",
 	},
 	{
 		Name: "substr", Syntax: "key start end", Arity: 4,
@@ -174,15 +175,15 @@ var stringCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      getRange,
 		Group:    "string", Since: "1.0.0", Complexity: "O(N) for N bytes returned", Deprecated: command.Deprecation{Since: "2.0.0", Instead: "GETRANGE"},
-		Summary: "Older name of GETRANGE.",
+		Summary: "Deprecated alias of GETRANGE.",
 	},
 	{
 		Name: "setrange", Syntax: "key offset value", Arity: 4,
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run:      setRange, Length: setRangeLength,
-		Group: "string", Since: "2.2.0", Complexity: "O(N) for N bytes of the new value",
-		Summary:    "Overwrites part of a value from a given position, and fills a gap with zero bytes.",
+		Group: "string", Since: "2.2.0", Complexity: "O(N) for a resulting value of N bytes",
+		Summary:    "Overwrites part of a value starting at an offset, padding with zero bytes if needed.",
 		Difference: longest,
 	},
 	{
@@ -191,7 +192,7 @@ var stringCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyAccess | command.KeyUpdate),
 		Run:      incr,
 		Group:    "string", Since: "1.0.0",
-		Summary: "Adds 1 to a number. A missing key counts as 0.",
+		Summary: "Increments an integer by 1. A missing key counts as 0.",
 	},
 	{
 		Name: "decr", Syntax: "key", Arity: 2,
@@ -199,7 +200,7 @@ var stringCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyAccess | command.KeyUpdate),
 		Run:      decr,
 		Group:    "string", Since: "1.0.0",
-		Summary: "Subtracts 1 from a number. A missing key counts as 0.",
+		Summary: "Decrements an integer by 1. A missing key counts as 0.",
 	},
 	{
 		Name: "incrby", Syntax: "key increment", Arity: 3,
@@ -207,7 +208,7 @@ var stringCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyAccess | command.KeyUpdate),
 		Run:      incrBy,
 		Group:    "string", Since: "1.0.0",
-		Summary: "Adds to a whole number. A missing key counts as 0.",
+		Summary: "Increments an integer by the given amount. A missing key counts as 0.",
 	},
 	{
 		Name: "decrby", Syntax: "key decrement", Arity: 3,
@@ -215,7 +216,7 @@ var stringCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyAccess | command.KeyUpdate),
 		Run:      decrBy,
 		Group:    "string", Since: "1.0.0",
-		Summary: "Subtracts from a whole number. A missing key counts as 0.",
+		Summary: "Decrements an integer by the given amount. A missing key counts as 0.",
 	},
 	{
 		Name: "incrbyfloat", Syntax: "key increment", Arity: 3,
@@ -223,7 +224,7 @@ var stringCommands = []*command.Spec{
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyAccess | command.KeyUpdate),
 		Run:      incrByFloat,
 		Group:    "string", Since: "2.6.0",
-		Summary: "Adds to a number with decimals. A missing key counts as 0.",
+		Summary: "Increments a floating-point number by the given amount. A missing key counts as 0.",
 	},
 }
 

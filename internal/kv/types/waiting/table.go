@@ -14,7 +14,8 @@ const format = 3
 const (
 	taken = command.KeyRW | command.KeyAccess | command.KeyDelete
 
-	anySlots = "Keys may lie in any slots, but for cluster clients. Clients that wait for keys of several partitions may be served after others that came later."
+	anySlots = "Keys can be in any slots, except on the cluster port. A client blocked on keys in several partitions may be served after " +
+		"clients that blocked later."
 )
 
 var (
@@ -32,7 +33,7 @@ var Commands = []*command.Spec{
 		Scope: command.Key, KeySpecs: keysBeforeTimeout,
 		Run: first("lpop"), Wait: lastTimeout, Awaits: store.List,
 		Group: "list", Since: "2.0.0", Complexity: "O(N) for N keys",
-		Summary:    "LPOP from the first of several lists that has an element. Waits for one, up to timeout seconds; 0 is for ever.",
+		Summary:    "Blocking LPOP on the first non-empty list. Waits up to timeout seconds, or indefinitely if timeout is 0.",
 		Difference: anySlots,
 	},
 	{
@@ -41,7 +42,7 @@ var Commands = []*command.Spec{
 		Scope: command.Key, KeySpecs: keysBeforeTimeout,
 		Run: first("rpop"), Wait: lastTimeout, Awaits: store.List,
 		Group: "list", Since: "2.0.0", Complexity: "O(N) for N keys",
-		Summary:    "RPOP from the first of several lists that has an element. Waits for one, up to timeout seconds; 0 is for ever.",
+		Summary:    "Blocking RPOP on the first non-empty list. Waits up to timeout seconds, or indefinitely if timeout is 0.",
 		Difference: anySlots,
 	},
 	{
@@ -50,7 +51,7 @@ var Commands = []*command.Spec{
 		Scope: command.Key, KeySpecs: countedKeys,
 		Run: many("lmpop"), Wait: firstTimeout, Awaits: store.List,
 		Group: "list", Since: "7.0.0", Complexity: "O(N+M) for N keys and M elements",
-		Summary:    "LMPOP that waits for elements, up to timeout seconds; 0 is for ever.",
+		Summary:    "Blocking LMPOP. Waits up to timeout seconds, or indefinitely if timeout is 0.",
 		Difference: anySlots,
 	},
 	{
@@ -59,7 +60,7 @@ var Commands = []*command.Spec{
 		Scope: command.Key, KeySpecs: fromOneToOther,
 		Run: move("lmove"), Wait: lastTimeout, Awaits: store.List, Hasty: hasty("LMOVE"),
 		Group: "list", Since: "6.2.0",
-		Summary:    "LMOVE that waits for an element, up to timeout seconds; 0 is for ever.",
+		Summary:    "Blocking LMOVE. Waits up to timeout seconds, or indefinitely if timeout is 0.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -68,7 +69,7 @@ var Commands = []*command.Spec{
 		Scope: command.Key, KeySpecs: fromOneToOther,
 		Run: move("rpoplpush"), Wait: lastTimeout, Awaits: store.List, Hasty: hasty("RPOPLPUSH"),
 		Group: "list", Since: "2.2.0", Deprecated: command.Deprecation{Since: "6.2.0", Instead: "BLMOVE with RIGHT and LEFT"},
-		Summary:    "RPOPLPUSH that waits for an element, up to timeout seconds; 0 is for ever.",
+		Summary:    "Blocking RPOPLPUSH. Waits up to timeout seconds, or indefinitely if timeout is 0.",
 		Difference: command.AcrossSlots,
 	},
 	{
@@ -77,7 +78,7 @@ var Commands = []*command.Spec{
 		Scope: command.Key, KeySpecs: keysBeforeTimeout,
 		Run: first("zpopmin"), Wait: lastTimeout, Awaits: store.SortedSet,
 		Group: "sorted-set", Since: "5.0.0", Complexity: "O(log(N)) for N members",
-		Summary:    "ZPOPMIN from the first of several sorted sets that has a member. Waits for one, up to timeout seconds; 0 is for ever.",
+		Summary:    "Blocking ZPOPMIN on the first non-empty sorted set. Waits up to timeout seconds, or indefinitely if timeout is 0.",
 		Difference: anySlots,
 	},
 	{
@@ -86,7 +87,7 @@ var Commands = []*command.Spec{
 		Scope: command.Key, KeySpecs: keysBeforeTimeout,
 		Run: first("zpopmax"), Wait: lastTimeout, Awaits: store.SortedSet,
 		Group: "sorted-set", Since: "5.0.0", Complexity: "O(log(N)) for N members",
-		Summary:    "ZPOPMAX from the first of several sorted sets that has a member. Waits for one, up to timeout seconds; 0 is for ever.",
+		Summary:    "Blocking ZPOPMAX on the first non-empty sorted set. Waits up to timeout seconds, or indefinitely if timeout is 0.",
 		Difference: anySlots,
 	},
 	{
@@ -94,8 +95,8 @@ var Commands = []*command.Spec{
 		Flags: command.Write | command.Blocking, Category: command.CategorySortedSet | command.CategoryBlocking,
 		Scope: command.Key, KeySpecs: countedKeys,
 		Run: many("zmpop"), Wait: firstTimeout, Awaits: store.SortedSet,
-		Group: "sorted-set", Since: "7.0.0", Complexity: "O(K+M*log(N)) for K keys, and M members of N",
-		Summary:    "ZMPOP that waits for members, up to timeout seconds; 0 is for ever.",
+		Group: "sorted-set", Since: "7.0.0", Complexity: "O(K+M*log(N)) for K keys and M members popped from a sorted set of N",
+		Summary:    "Blocking ZMPOP. Waits up to timeout seconds, or indefinitely if timeout is 0.",
 		Difference: anySlots,
 	},
 }
