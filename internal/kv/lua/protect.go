@@ -108,10 +108,25 @@ func (m *Machine) xpcall(L *vm.LState) int {
 	if err == nil {
 		return pushAll(L, vm.LTrue, results)
 	}
-	if results, err = m.tryCall(L, L.Get(2), caught(err)); err != nil {
-		results = []vm.LValue{caught(err)}
+	return pushAll(L, vm.LFalse, []vm.LValue{m.handle(L, L.Get(2), caught(err))})
+}
+
+// handle returns what the handler of an xpcall makes of an error. As in Lua 5.1, a handler that fails is called again with its
+// own error, until the C stack would overflow. The Legacy dialect returns the handler's first error.
+func (m *Machine) handle(L *vm.LState, handler, problem vm.LValue) vm.LValue {
+	for range maxProtected {
+		if m.dialect != Legacy && handler.Type() != vm.LTFunction {
+			break
+		}
+		results, err := m.tryCall(L, handler, problem)
+		if err == nil {
+			return append(results, vm.LNil)[0]
+		}
+		if problem = caught(err); m.dialect == Legacy {
+			return problem
+		}
 	}
-	return pushAll(L, vm.LFalse, append(results, vm.LNil)[:1])
+	return vm.LString("error in error handling")
 }
 
 func (m *Machine) tryCall(L *vm.LState, f vm.LValue, args ...vm.LValue) ([]vm.LValue, error) {

@@ -143,3 +143,13 @@ func TestLargeScriptsCompile(t *testing.T) {
 		require.Contains(t, run(source), problem)
 	}
 }
+
+func TestAFailingErrorHandlerIsCalledAgain(t *testing.T) {
+	requireValues(t, [][2]string{
+		{"return xpcall(error, function() error('b') end)", "false error in error handling"},
+		{"return xpcall(error, nil)", "false error in error handling"},
+		{"return xpcall(function() error('a', 0) end, function(e) if #e < 3 then error(e .. 'b', 0) end return e end)", "false abb"},
+	})
+	const script = "return select(2, xpcall(error, function() error('b', 0) end))"
+	require.Equal(t, "$1\r\nb\r\n", eval(t, lua.New(), lua.Legacy, script, lua.Env{}))
+}
