@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/catalog"
@@ -197,6 +199,7 @@ func TestInfoGoesOnWithoutAnAnswer(t *testing.T) {
 	const refusal = "CLUSTERDOWN partition 0 has no leader that answers: the command was not executed"
 	var down, older atomic.Bool
 	var asking, most atomic.Int32
+	var barrier sync.RWMutex // locked to hold the answers back
 	l := later{newFake(), func(c *command.Call) {
 		if c.Spec.IsWrite() {
 			return
@@ -205,7 +208,8 @@ func TestInfoGoesOnWithoutAnAnswer(t *testing.T) {
 			most.Store(n)
 		}
 		defer asking.Add(-1)
-		time.Sleep(time.Millisecond) // so that others come meanwhile
+		barrier.RLock()
+		defer barrier.RUnlock()
 		if down.Load() || older.Load() && c.Spec.Name != "dbsize" {
 			c.Fail(refusal)
 		}
@@ -215,11 +219,17 @@ func TestInfoGoesOnWithoutAnAnswer(t *testing.T) {
 	c.do("SET a 1 EX 1000", "+OK\r\n")
 	require.Contains(t, keyspaceOf(t, c), "keys=1")
 	most.Store(0)
+	const pollers = 20
 	var all sync.WaitGroup
-	for range 20 {
+	barrier.Lock()
+	for range pollers {
 		o := dial(t, address)
 		all.Go(func() { o.ask("INFO") })
 	}
+	assert.Eventually(t, func() bool {
+		return asking.Load() > 0 && goroutinesIn("(*keyspace).refresh") >= pollers
+	}, time.Minute, time.Millisecond)
+	barrier.Unlock()
 	all.Wait()
 	require.Equal(t, int32(1), most.Load())
 	before := keyspaceOf(t, c)
@@ -230,4 +240,14 @@ func TestInfoGoesOnWithoutAnAnswer(t *testing.T) {
 	down.Store(false)
 	older.Store(true)
 	require.Contains(t, keyspaceOf(t, c), "db0:keys=2,expires=1,", "nodes of an older build know DBSIZE")
+}
+
+// goroutinesIn returns how many goroutines are executing a function.
+func goroutinesIn(function string) int {
+	for size := 1 << 20; ; size *= 2 {
+		stacks := make([]byte, size)
+		if n := runtime.Stack(stacks, true); n < size {
+			return strings.Count(string(stacks[:n]), function+"(")
+		}
+	}
 }
