@@ -76,7 +76,7 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Array(1 + 3*found)
 	var digits [20]byte
 	r.Bulk(strconv.AppendUint(digits[:0], c.CursorAfter(next), 10))
-	r.Buf = append(r.Buf, items.Buf...)
+	r.Raw(items.Buf)
 }
 
 // scanned is the result of a Get or a read of all elements, whole if the value has up to so many bytes.

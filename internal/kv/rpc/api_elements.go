@@ -56,7 +56,7 @@ func (s *service) getElements(ctx context.Context, r *kvv1.GetElementsRequest) (
 func (s *service) readElements(ctx context.Context, key []byte, query operations.ElementsQuery, consistency kvv1.Consistency,
 	names ...[]byte) (*operations.OpResult, *operations.Elements, *connect.Error) {
 	spec, args := operations.GetElementsArgs(key, query, names...)
-	results, err := s.submit(ctx, spec, args, consistency).results(1)
+	results, err := s.readPage(ctx, spec, args, consistency).results(1)
 	if err != nil {
 		return nil, nil, err
 	}

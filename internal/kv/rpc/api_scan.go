@@ -146,7 +146,8 @@ func (s *service) itemsOf(ctx context.Context, keys []operations.ScannedKey, sho
 
 // sendValue fetches a string and sends it.
 func (s *service) sendValue(ctx context.Context, key []byte, consistency kvv1.Consistency, send func([]*kvv1.KeyValue) error) *connect.Error {
-	item, err := s.get(ctx, key, consistency)
+	spec, args := operations.ReadArgs(key)
+	item, err := s.readPage(ctx, spec, args, consistency).item(key)
 	if err != nil && (err.Code() == connect.CodeNotFound || detailOf(err).GetReason() == kvv1.Reason_REASON_WRONG_TYPE) {
 		return nil // deleted meanwhile, or made anew
 	}

@@ -28,6 +28,8 @@ const (
 	stallTimeout, replyTimeout = 10 * time.Second, time.Minute
 	// repeatPause is the pause before a read is repeated for which its leader had no memory.
 	repeatPause = 100 * time.Millisecond
+	// replySlack is reserved on top of a measured reply, which may have grown a little.
+	replySlack = 1 << 10
 )
 
 // budgeted is a backend that has a memory budget.
@@ -40,6 +42,7 @@ type requestMemory struct {
 	w       http.ResponseWriter
 	body    budget.Hold
 	replies command.Account
+	pages   pager
 
 	read, covered int64   // bytes of the body
 	announced     int64   // its length, once that is known
@@ -58,7 +61,7 @@ func (m *requestMemory) Value(key any) any {
 	return m.Context.Value(key)
 }
 
-// withinBudget charges the bodies of requests, and the replies to Get and Batch, to the budget.
+// withinBudget charges the bodies of requests, and the replies to reads and batches, to the budget.
 func withinBudget(b *budget.Budget, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		kind := r.Header.Get("Content-Type")
@@ -72,6 +75,7 @@ func withinBudget(b *budget.Budget, next http.Handler) http.Handler {
 		defer m.drain(r.ProtoMajor)
 		defer m.body.Close()
 		defer m.replies.Close()
+		defer m.pages.close()
 		r = r.WithContext(m)
 		r.Body = m
 		next.ServeHTTP(w, r)
@@ -205,7 +209,7 @@ func (s *service) read(ctx context.Context, spec *command.Spec, args [][]byte, c
 		} else {
 			time.Sleep(repeatPause)
 		}
-		if reserve(ctx, &m.replies.Hold, need+1<<10) != nil {
+		if reserve(ctx, &m.replies.Hold, need+replySlack) != nil {
 			return p // its reply says that memory is short
 		}
 		p.span.End()

@@ -99,7 +99,21 @@ func TestBodiesAndRepliesStayWithinTheBudget(t *testing.T) {
 		assert.NoError(t, err)
 		assert.Len(t, got.GetItem().GetValue(), 3<<20)
 	})
-	require.Eventually(t, func() bool { return b.Waiting() == 2 }, time.Minute, time.Millisecond)
+	calls.Go(func() { // its pages wait too, and a value that can never fit does not end it
+		dump, err := kv.Dump(ctx, &kvv1.DumpRequest{})
+		if !assert.NoError(t, err) {
+			return
+		}
+		sizes := map[string]int{}
+		for dump.Receive() {
+			for _, item := range dump.Msg().GetItems() {
+				sizes[string(item.GetKey())] = len(item.GetValue())
+			}
+		}
+		assert.NoError(t, dump.Err())
+		assert.Equal(t, map[string]int{"k": 3 << 20, "huge": 9 << 20}, sizes)
+	})
+	require.Eventually(t, func() bool { return b.Waiting() == 3 }, time.Minute, time.Millisecond)
 	others.Close()
 	calls.Wait()
 	released()

@@ -106,7 +106,7 @@ type looker struct {
 // look returns about scanKeys keys from a cursor on, and the cursor after them.
 func (l *looker) look(cursor uint64, count, valueBytes int) ([]operations.ScannedKey, uint64, *connect.Error) {
 	spec, args := operations.ScanArgs(cursor, l.prefix, count, valueBytes)
-	reply, err := l.service.submit(l.ctx, spec, args, l.request.GetConsistency()).wait()
+	reply, err := l.service.readPage(l.ctx, spec, args, l.request.GetConsistency()).wait()
 	if err != nil {
 		return nil, 0, err
 	}

@@ -122,7 +122,7 @@ type streamReader struct {
 // read returns the reply to a command, or nil if the stream or group has been deleted since it was listed.
 func (r streamReader) read(ctx context.Context, words ...string) ([]byte, *connect.Error) {
 	spec, args := redisCommand(words...)
-	reply, err := r.service.submit(ctx, spec, args, r.consistency).wait()
+	reply, err := r.service.readPage(ctx, spec, args, r.consistency).wait()
 	if err != nil {
 		if message := strings.ToLower(err.Message()); strings.HasPrefix(message, "no such key") || strings.Contains(message, "wrong kind") {
 			return nil, nil
