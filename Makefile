@@ -1,4 +1,4 @@
-# `make help` lists the targets that are meant for people: those with a ## comment.
+# `make help` lists the targets that have a ## comment.
 
 IMAGE        ?= ringkv/ringkv:dev
 KUBECONFIG   ?= $(kind_config)
@@ -14,7 +14,7 @@ VALKEY       ?=
 KEY          ?=
 DB           ?= https://vuln.go.dev
 
-# The kind cluster's own file: nobody's kubeconfig is touched, whatever KUBECONFIG says outside.
+# The kind cluster has its own kubeconfig, so the user's is never changed.
 kind_config := $(CURDIR)/build/kubeconfig
 
 # Binaries, tests, the linter and the tools are compiled alike, so each dependency is compiled once, and without a C compiler.
@@ -25,7 +25,7 @@ go_build    := go build -ldflags '-s -w'
 packages    := go list ./... | grep -v -e /test/e2e -e /test/compat
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test compat compat-packages console-packages sim mixed chaos soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e release release-check release-push bundle version docker-engine kind-up kind-down kind-load install uninstall vulncheck sbom sign clean
+.PHONY: help build demo test nightly compat compat-packages console-packages sim mixed chaos soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e release release-check release-push bundle version docker-engine kind-up kind-down kind-load install uninstall vulncheck sbom sign clean
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -44,27 +44,30 @@ test: ## Run the unit, crash, property and envtest suites (the first run also bu
 	  trap 'sort "$$RINGKV_SKIPPED"; rm "$$RINGKV_SKIPPED"' EXIT && go test -timeout 20m $$($(packages))
 	go -C test/alerts test -count=1 .
 
-sim: ## Run new seeds of the cluster simulation for TIME, such as TIME=8h, or those from FIRST on; fails with a seed and a short schedule
+nightly: ## Run the long random tests for TIME each, then the fuzzers, the race detector and the mutants (about 3 hours; Linux, as root)
+	$(MAKE) --keep-going sim mixed chaos soak limits fuzz-lua fuzz test-race mutate CHAOS_ARGS=-complete FUZZ_TIME=30s
+
+sim: ## Run the cluster simulation with new seeds, or from seed FIRST, for TIME; a failure prints its seed and a short schedule
 	go test ./test/sim -count=1 -timeout 0 -run Promises -v -budget '$(TIME)' $(if $(FIRST),-first $(FIRST))
 
 mixed: ## Run all kinds of operation at once on a few keys, and check the histories: for TIME in the simulation, then on real processes
 	go test ./test/sim -count=1 -timeout 0 -run Promises -v -mixed -budget '$(TIME)' $(if $(FIRST),-first $(FIRST))
 	go test ./test/mixed -count=1 -timeout 0 -run Clusters -v -budget '$(TIME)'
 
-fuzz: ## Fuzz every target for TIME, such as TIME=1m; what fails is kept beside the test
+fuzz: ## Fuzz every target for TIME, such as TIME=1m; failing inputs are saved in testdata
 	@grep -rnoE --include='*_test.go' '^func Fuzz[A-Za-z]+' internal | sed -E 's|^(.*)/[^/]+:[0-9]+:func (.*)|\1 \2|' | while read -r dir name; do \
-	  echo "$$dir $$name" && go test "./$$dir" -run '^$$' -fuzz "^$$name\$$" -fuzztime '$(TIME)' -fuzzminimizetime 1s || exit 1; done
+	  echo "$$dir $$name" && go test "./$$dir" -run '^$$' -fuzz "^$$name\$$" -fuzztime '$(or $(FUZZ_TIME),$(TIME))' -fuzzminimizetime 1s || exit 1; done
 
-mutate: ## Break the product in named ways, one at a time, and see that a test fails for each; RUN=regexp chooses some
+mutate: ## Apply each named mutant and check that a test fails; RUN=regexp selects mutants
 	go run ./hack/mutate -run '$(RUN)'
 
-chaos: ## Break what is around real processes for TIME: kills, cuts, power loss (Linux; best as root)
+chaos: ## Inject faults into real processes for TIME: kills, network partitions, power loss (Linux; best as root)
 	go test ./test/chaos -count=1 -timeout 0 -run Promises -v -budget '$(TIME)' $(CHAOS_ARGS)
 
 fuzz-lua: ## Compare PROGRAMS random Lua programs with redis-server, such as PROGRAMS=100000; SEED=n repeats a run
 	go test ./internal/kv/lua -run 'RandomProgramsGive|SparseTables' -timeout 0 -lua-programs '$(or $(PROGRAMS),100000)' -lua-seed '$(or $(SEED),$(shell date +%s))'
 
-soak: ## Run a cluster under load, faults and scale events for TIME, such as TIME=30m, and see that nothing grows
+soak: ## Run a cluster under load, faults and scale events for TIME, such as TIME=30m, and check for resource leaks
 	go test ./test/chaos -count=1 -timeout 0 -run Grows -v -budget '$(TIME)' $(CHAOS_ARGS)
 
 limits: ## Hold unequal nodes near their memory and disk limits for TIME; fails on a false refusal or too much resident memory (Linux)
@@ -78,7 +81,7 @@ compat-packages:
 	  cp test/compat/js/package*.json build/compat/ && \
 	  npm ci --prefix build/compat --no-audit --no-fund --ignore-scripts || { rm -f build/compat/package-lock.json; exit 1; }; }
 
-console-packages: # what checks the console's JavaScript
+console-packages: # the type checker for the console's JavaScript
 	@mkdir -p build/console && cmp -s internal/console/package-lock.json build/console/package-lock.json || { \
 	  cp internal/console/package*.json build/console/ && \
 	  npm ci --prefix build/console --no-audit --no-fund --ignore-scripts || { rm -f build/console/package-lock.json; exit 1; }; }
@@ -93,13 +96,13 @@ lint: console-packages ## Check style, common mistakes and the allowed import di
 	build/console/node_modules/.bin/tsc --project internal/console/jsconfig.json
 	@buf=$$(hack/tool buf) && cd api && "$$buf" lint && "$$buf" format --diff --exit-code
 
-bench: ## Run the benchmarks; BENCH=pattern chooses some of them
+bench: ## Run the benchmarks; BENCH=pattern selects benchmarks
 	go test -run='^$$' -bench='$(BENCH)' -benchmem ./internal/...
 
-bench-compare: ## Compare the benchmarks with those of an earlier commit; BASE=commit, else the one before the last change
+bench-compare: ## Compare the benchmarks with those of an earlier commit; BASE=commit (default: the one before the last change)
 	BENCH='$(BENCH)' hack/bench-compare $(BASE)
 
-bench-peers: build ## Measure beside Redis and etcd, into docs/performance.md; ONLY=group,... ROUNDS=n TIME=2s VALKEY=program (25 minutes; redis-server must be there)
+bench-peers: build ## Measure beside Redis and etcd, into docs/performance.md; ONLY=group,... ROUNDS=n TIME=2s VALKEY=program (25 minutes; needs redis-server)
 	@mkdir -p build/bench
 	go -C test/bench/etcd build -o '$(CURDIR)/build/bench/etcd-load' .
 	go build -o build/bench/bench ./test/bench
@@ -111,7 +114,7 @@ bench-peers: build ## Measure beside Redis and etcd, into docs/performance.md; O
 fmt: ## Format the Go code
 	@linter=$$(hack/tool golangci-lint) && "$$linter" fmt
 
-generate: build ## Renew the generated code, the CRD, the manager's role, the OpenAPI description and the pages made from it
+generate: build ## Regenerate code, CRDs, the manager's role, the OpenAPI description and the reference pages
 	@plugins=$$(hack/tool protoc-gen-go protoc-gen-connect-go) && buf=$$(hack/tool buf) && cd api && \
 	PATH="$$(dirname $$plugins | uniq):$$PATH" "$$buf" generate
 	@generator=$$(hack/tool controller-gen) && \
@@ -126,21 +129,21 @@ generate: build ## Renew the generated code, the CRD, the manager's role, the Op
 golden: ## Write the golden files of a new format with this build: GENERATION=10
 	go test $$(git ls-files '*/golden_test.go' | grep ^internal/kv/ | xargs dirname | sed 's|^|./|') -count=1 -run 'OfAll|OfThisProtocol|NoField' -args -golden '$(GENERATION)'
 
-clean: ## Delete what was built here; the machine's cache of tools stays
+clean: ## Delete build output; the tool cache is kept
 	rm -rf bin build
 
 ##@ When a version is published (docs/inside/release.md)
 
-version: ## Write VERSION=v0.2.0 wherever the source says which version it is
+version: ## Set the version throughout the source, such as VERSION=v0.2.0
 	go -C hack/release run . set -version '$(VERSION)'
 
-release: ## Make all files of a release from the last commit, into build/release; VERSION=v0.1.0 if it has no tag, KEY=file signs
+release: ## Build the release artifacts of the last commit into build/release; VERSION=v0.1.0 if it has no tag, KEY=file signs
 	go -C hack/release run . make -out '$(CURDIR)/build/release' -version '$(VERSION)' $(if $(KEY),-key '$(abspath $(KEY))')
 
-release-push: ## Give the release's image to a registry: IMAGE=ghcr.io/ringkv/ringkv
+release-push: ## Push the release's image to a registry: IMAGE=ghcr.io/ringkv/ringkv
 	go -C hack/release run . push -out '$(CURDIR)/build/release' $(if $(filter command environment,$(origin IMAGE)),-image '$(IMAGE)')
 
-release-check: ## Make what this machine can run of a release, and see that all versions agree
+release-check: ## Build this platform's release artifacts and check that all versions agree
 	go -C hack/release test ./...
 	go -C hack/release run . make -check -out '$(CURDIR)/build/release-check'
 
@@ -151,17 +154,17 @@ bundle: ## Write the bundle for the Operator Lifecycle Manager into build/bundle
 vulncheck: ## Look for known vulnerabilities that the code can reach, in DB=URL (file:///DIR for a copy)
 	@govulncheck=$$(hack/tool govulncheck) && "$$govulncheck" -db '$(DB)' ./...
 
-sbom: build ## Write into build/signed what each program consists of (CycloneDX); needs no network
+sbom: build ## Write a CycloneDX SBOM of each binary into build/signed; needs no network
 	@mkdir -p build/signed && cyclonedx=$$(hack/tool cyclonedx-gomod) && for program in kvnode manager kvctl; do \
 	  cp "bin/$$program" build/signed/ && "$$cyclonedx" bin -json -output "build/signed/$$program.cdx.json" "build/signed/$$program" || exit 1; done
 
-sign: sbom ## Sign the programs and what they consist of; KEY=file with an SSH key; docs/inside/release.md says how to check it
-	@test -n '$(KEY)' || { echo 'say which key: make sign KEY=~/.ssh/id_ed25519' >&2; exit 2; }
+sign: sbom ## Sign the binaries and their SBOMs with the SSH key in KEY=file; see docs/inside/release.md
+	@test -n '$(KEY)' || { echo 'specify a key: make sign KEY=~/.ssh/id_ed25519' >&2; exit 2; }
 	cd build/signed && rm -f SHA256SUMS* && sha256sum * > SHA256SUMS && ssh-keygen -Y sign -f '$(KEY)' -n file SHA256SUMS
 
 ##@ With Docker: a real Kubernetes on this machine
 
-docker-engine: ## Install and start a Docker engine (Debian, as root); one that answers is left alone
+docker-engine: ## Install and start a Docker engine (Debian, as root); a running engine is reused
 	hack/kind/engine up
 
 kind-up: ## Start a kind cluster with three workers in three zones, or reuse it
@@ -173,7 +176,7 @@ kind-down: ## Delete the kind cluster
 image: build ## Build the container image; IMAGE names it
 	docker build --tag '$(IMAGE)' .
 
-kind-load: kind-up image ## Build the image and give it to the kind cluster's nodes
+kind-load: kind-up image ## Build the image and load it into the kind cluster
 	hack/kind/load '$(IMAGE)'
 
 e2e: kind-load ## Run the end-to-end suite on the kind cluster; E2E_ARGS go to ginkgo
@@ -188,5 +191,5 @@ install: ## Install or upgrade the operator with helm
 	  --namespace ringkv-system --create-namespace --set image.repository='$(firstword $(subst :, ,$(IMAGE)))' \
 	  --set image.tag='$(lastword $(subst :, ,$(IMAGE)))' --wait --timeout 2m
 
-uninstall: ## Remove the operator; KVClusters and their definition stay
+uninstall: ## Remove the operator; KVClusters and the CRDs are kept
 	@helm=$$(hack/tool helm) && KUBECONFIG='$(KUBECONFIG)' "$$helm" uninstall ringkv --namespace ringkv-system

@@ -48,7 +48,7 @@ func (k serverKind) path(t *testing.T) string {
 	}
 	userCache := cmp.Or(os.Getenv("XDG_CACHE_HOME"), filepath.Join(os.Getenv("HOME"), ".cache"))
 	cache := cmp.Or(os.Getenv("RINGKV_CACHE"), filepath.Join(userCache, "ringkv"))
-	path := filepath.Join(cache, "servers", k.program+"-"+k.version, "bin", k.program)
+	path := filepath.Join(cache, "conda", k.program+"-"+k.version, "bin", k.program)
 	if _, err := os.Stat(path); err != nil {
 		missing(t, "%s is not installed: install micromamba and run hack/redis-servers", k.name)
 	}

@@ -1,0 +1,20 @@
+name: Set up
+description: Install Go, micromamba and the Debian packages that the tests need, and restore the built tools.
+runs:
+  using: composite
+  steps:
+    - uses: actions/setup-go@v5
+      with:
+        go-version-file: go.mod
+    - uses: mamba-org/setup-micromamba@v2
+      with:
+        init-shell: none
+        micromamba-binary-path: /usr/local/bin/micromamba
+    - uses: actions/cache@v4
+      with:
+        path: ~/.cache/ringkv
+        key: tools-${{ github.job }}-${{ hashFiles('hack/tools/**/go.sum', 'hack/redis-servers') }}
+    - shell: bash
+      run: |
+        git config --global --add safe.directory "$GITHUB_WORKSPACE"
+        .ci/run packages

@@ -1,0 +1,46 @@
+# Runs the phases of .ci/run, which call the same make targets as a contributor does.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ci-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  check:
+    name: ${{ matrix.phases }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container:
+      image: buildpack-deps:bookworm
+      options: --privileged --init # the fault tests create network namespaces and mount tmpfs
+    strategy:
+      fail-fast: false
+      matrix:
+        phases: [generated lint release, test, sim chaos limits, compat demo]
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # upgrade tests build earlier releases
+      - uses: ./.github/actions/setup
+      - run: .ci/run ${{ matrix.phases }}
+
+  e2e:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - run: sudo apt-get update -qq && sudo apt-get install -y -qq debootstrap debian-archive-keyring
+      - run: sudo --preserve-env env "PATH=$PATH" .ci/run cluster e2e
