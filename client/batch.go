@@ -86,7 +86,7 @@ func (o *outcome) attempt(node kvv1connect.KVClient, ctx context.Context, reques
 		return nil, err
 	}
 	if len(response.GetResults()) != len(o.results) {
-		return nil, fmt.Errorf("%w: the node answered %d of %d steps", ErrOutcomeUnknown, len(response.GetResults()), len(o.results))
+		return nil, fmt.Errorf("%w: the node returned results for %d of %d steps", ErrOutcomeUnknown, len(response.GetResults()), len(o.results))
 	}
 	var open error
 	for i, r := range response.GetResults() {
@@ -143,6 +143,6 @@ func resultOf(r *kvv1.OperationResult) Result {
 	case *kvv1.OperationResult_Error:
 		return Result{Err: meaningOf(r.Error.GetDetail(), r.Error.GetMessage())}
 	default:
-		return Result{Err: errors.New("the node answered what this version cannot read")}
+		return Result{Err: errors.New("the node returned a result that this client version does not support")}
 	}
 }

@@ -68,7 +68,7 @@ func New(addresses ...string) (*Client, error) {
 // NewWithOptions is like [New], but takes [Options].
 func NewWithOptions(o Options) (*Client, error) {
 	if len(o.Addresses) == 0 {
-		return nil, errors.New("client: no address: give host:port of one node at least")
+		return nil, errors.New("client: no address: specify the host:port of at least one node")
 	}
 	for _, a := range o.Addresses {
 		if _, _, err := net.SplitHostPort(a); err != nil {
@@ -79,7 +79,7 @@ func NewWithOptions(o Options) (*Client, error) {
 		return nil, fmt.Errorf("client: the timeout is %v: use 0 or more", o.Timeout)
 	}
 	if o.Database < 0 || o.Database >= ring.Databases {
-		return nil, fmt.Errorf("client: there is no database %d: use 0 to %d", o.Database, ring.Databases-1)
+		return nil, fmt.Errorf("client: invalid database %d: use 0 to %d", o.Database, ring.Databases-1)
 	}
 	l, err := newLogin(&o)
 	if err != nil {
@@ -128,7 +128,7 @@ func (t withHeader) RoundTrip(r *http.Request) (*http.Response, error) {
 		if r.Body != nil {
 			_ = r.Body.Close() // required by http.RoundTripper
 		}
-		return nil, notSentError{fmt.Errorf("make the header: %w", err)}
+		return nil, notSentError{fmt.Errorf("build the request header: %w", err)}
 	}
 	return t.RoundTripper.RoundTrip(r)
 }

@@ -51,7 +51,7 @@ func (c *Client) findDatabase(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("find database %d: %w", c.database, err)
 	case cluster.GetDatabases() <= 1:
-		return &failure{kind: ErrUnavailable, says: "databases above 0 can be used when all nodes run a build that knows them"}
+		return &failure{kind: ErrUnavailable, says: "databases above 0 require all nodes to run a version that supports them"}
 	}
 	c.route.databases.Store(true)
 	return nil

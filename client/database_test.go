@@ -107,7 +107,7 @@ func TestNodesThatKnowNoDatabasesGetNothingForThem(t *testing.T) {
 	defer c.Close()
 	_, err = c.Database(1).Put(testContext(t), "k", nil)
 	require.ErrorIs(t, err, client.ErrUnavailable)
-	require.ErrorContains(t, err, "when all nodes run a build that knows them")
+	require.ErrorContains(t, err, "require all nodes to run a version that supports them")
 	for _, err := range c.Database(1).Scan(testContext(t), "") {
 		require.ErrorIs(t, err, client.ErrUnavailable)
 	}

@@ -81,7 +81,7 @@ func (c *Client) GetElements(ctx context.Context, key string, start int64, limit
 // exist are skipped.
 func (c *Client) GetNamed(ctx context.Context, key string, names ...string) (Elements, error) {
 	if len(names) == 0 {
-		return Elements{}, &failure{kind: ErrInvalid, says: "no name is given"}
+		return Elements{}, &failure{kind: ErrInvalid, says: "at least one name is required"}
 	}
 	request := &kvv1.GetElementsRequest{Key: []byte(key), Names: bytesOf(names)}
 	r, err := c.getElements(ctx, request)

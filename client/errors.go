@@ -29,7 +29,7 @@ var (
 	ErrOutcomeUnknown = errors.New("the outcome is unknown")
 	// ErrCompacted means that a watch missed changes because they are no longer retained. Start a new watch, then read
 	// the keys again.
-	ErrCompacted = errors.New("the changes are not kept any more")
+	ErrCompacted = errors.New("the requested changes are no longer retained")
 	// ErrKeyReused means that the idempotency key was already used for a different write.
 	ErrKeyReused = errors.New("the idempotency key has been used for another write")
 	// ErrFull means that the memory limit is reached or a volume is full. Reads and deletes still work.
@@ -134,7 +134,7 @@ func translate(err error, read bool) error {
 		case connect.CodeInvalidArgument:
 			return because(ErrInvalid, err)
 		case connect.CodeUnimplemented:
-			return &failure{kind: ErrInvalid, says: "the node does not know this call: it can be used when all nodes run a newer build (" + e.Message() + ")", cause: err}
+			return &failure{kind: ErrInvalid, says: "the node's version does not support this call: upgrade all nodes (" + e.Message() + ")", cause: err}
 		case connect.CodeUnauthenticated:
 			return because(ErrUnauthenticated, err)
 		case connect.CodePermissionDenied:

@@ -27,9 +27,9 @@ func newLogin(o *Options) (*login, error) {
 	l := &login{ask: o.Credentials, changes: o.Credentials != nil || o.Header != nil, turn: make(chan struct{}, 1)}
 	switch {
 	case o.Credentials != nil && (o.User != "" || o.Password != ""):
-		return nil, errors.New("client: give either User and Password or Credentials")
+		return nil, errors.New("client: set either User and Password or Credentials, not both")
 	case o.User != "" && o.Password == "":
-		return nil, fmt.Errorf("client: there is no password for user %q", o.User)
+		return nil, fmt.Errorf("client: missing password for user %q", o.User)
 	case o.Password != "":
 		l.ask = func(context.Context) (string, string, error) { return o.User, o.Password, nil }
 	}

@@ -66,7 +66,7 @@ func NewServer(t testing.TB) *Server {
 	})
 	if err := n.PublishMap(context.Background(), alone(n, address)); err != nil {
 		_ = listener.Close() // no connections were accepted
-		t.Fatalf("clienttest: make a cluster: %v", err)
+		t.Fatalf("clienttest: create a cluster: %v", err)
 	}
 	go func() {
 		if err := api.Serve(listener); !errors.Is(err, http.ErrServerClosed) {

@@ -122,7 +122,7 @@ func (a *api) try(ctx context.Context, method, path string, body []byte, key str
 		answer.Message = response.Status
 	}
 	if answer.Status == http.StatusNotFound && answer.Reason == "INVALID" {
-		answer.Message = "the node runs a build that does not know this yet: it can be used when all nodes run a newer one"
+		answer.Message = "the node's version does not support this request: upgrade all nodes"
 	}
 	return nil, true, answer
 }

@@ -41,7 +41,7 @@ func (a *waiting) until(ctx context.Context, left func(*target.Observation) stri
 			return nil, errors.New("stopped waiting: " + a.goesOn)
 		case err != nil && blind.IsZero():
 			blind = time.Now()
-			fmt.Fprintln(a.out, "  cannot look right now:", err)
+			fmt.Fprintln(a.out, "  cannot get the status right now:", err)
 		case err != nil && time.Since(blind) > blindFor:
 			return nil, fmt.Errorf("%w; %s", err, a.goesOn)
 		case err == nil:

@@ -17,10 +17,10 @@ import (
 func newBackupCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backup",
-		Short: "Make, list, verify and delete backups",
-		Long: `Make, list, verify and delete backups of the whole cluster. Each is of one moment, while writes go on.
+		Short: "Create, list, verify and delete backups",
+		Long: `Create, list, verify and delete backups. Each backup is a consistent snapshot of the whole cluster, taken while the cluster keeps serving writes.
 
-The nodes keep them where "kvctl local --backup" or spec.backup of a KVCluster says. "kvctl restore" makes a new cluster of one.`,
+The nodes store backups in the location set by "kvctl local --backup" or by spec.backup of the KVCluster. Use "kvctl restore" to create a new cluster from a backup.`,
 		Example: `  kvctl backup now --name before-release
   kvctl backup ls
   kvctl backup verify`,
@@ -46,7 +46,7 @@ func (s *session) onBackups(out *output, run func(b *backups, args []string) err
 			return err
 		}
 		b := &backups{BackupAdmin: t.Backups(), cmd: cmd, program: s.program(cmd)}
-		looked := showProgress(cmd.ErrOrStderr(), func() string { return "asking " + t.String() })
+		looked := showProgress(cmd.ErrOrStderr(), func() string { return "contacting " + t.String() })
 		o, err := t.Observe(cmd.Context())
 		if err == nil {
 			b.id, b.now = o.ClusterID(), o.At
@@ -57,7 +57,7 @@ func (s *session) onBackups(out *output, run func(b *backups, args []string) err
 			return err
 		}
 		if b.status.Settings.Place.URL == "" {
-			return fmt.Errorf("%w: %s has no place for backups: %s", target.ErrRefused, t, switchOn(o, b.program))
+			return fmt.Errorf("%w: %s has no backup location: %s", target.ErrRefused, t, switchOn(o, b.program))
 		}
 		return run(b, args)
 	})
@@ -68,25 +68,25 @@ func switchOn(o *target.Observation, program string) string {
 	if o.Object != "" {
 		return fmt.Sprintf("set spec.backup.url: kubectl -n %s edit %s", o.Namespace, o.Object)
 	}
-	return "start it again with --backup, such as --backup file:///var/backups/ringkv"
+	return "restart it with --backup, for example --backup file:///var/backups/ringkv"
 }
 
 // waitFlag makes a command wait for what it began, unless it is told not to.
 func waitFlag(cmd *cobra.Command) *bool {
-	return cmd.Flags().Bool("wait", true, "wait until it is done; --wait=false returns when it has begun")
+	return cmd.Flags().Bool("wait", true, "wait for completion; with --wait=false, return once the operation has started")
 }
 
 func newBackupNowCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "now",
-		Short: "Make a backup now",
-		Long: `Make a backup now, of one moment, while writes go on. It is there when the command says so; Ctrl-C ends the waiting, not the backup.
+		Short: "Create a backup now",
+		Long: `Create a consistent backup while the cluster keeps serving writes, and wait for it to complete. Ctrl-C stops waiting but does not cancel the backup.
 
-Backups made so are deleted like those of the schedule, when they are older than the cluster keeps them.`,
+The retention policy applies to on-demand backups as it does to scheduled ones.`,
 		Example: "  kvctl backup now --name before-release",
 		Args:    cobra.NoArgs,
 	}
-	name := cmd.Flags().String("name", "", "name of the backup: letters, digits, '-', '_' and '.' (default: the time in UTC)")
+	name := cmd.Flags().String("name", "", "name of the backup: letters, digits, '-', '_' and '.' (default: the current time in UTC)")
 	wait := waitFlag(cmd)
 	out := outputFlag(cmd, "json", "yaml")
 	cmd.RunE = s.onBackups(out, func(b *backups, _ []string) error {
@@ -99,7 +99,7 @@ Backups made so are deleted like those of the schedule, when they are older than
 			if done, err := out.data(w, p); done {
 				return err
 			}
-			_, err := fmt.Fprintf(w, "backup %s has begun; %sbackup ls shows how far it is\n", p.Name, b.program)
+			_, err := fmt.Fprintf(w, "backup %s started; check its progress with %sbackup ls\n", p.Name, b.program)
 			return err
 		}
 		began := time.Now()
@@ -110,7 +110,7 @@ Backups made so are deleted like those of the schedule, when they are older than
 		if done, err := out.data(w, made); done {
 			return err
 		}
-		_, err = fmt.Fprintf(w, "backup %s is there: %s, %s, as of %s, after %s\n", made.Name, units.Plural(made.Keys, "key"),
+		_, err = fmt.Fprintf(w, "backup %s completed: %s, %s, as of %s, after %s\n", made.Name, units.Plural(made.Keys, "key"),
 			units.Bytes(made.Bytes), utc(made.Taken), units.Duration(time.Since(began)))
 		return err
 	})
@@ -120,10 +120,10 @@ Backups made so are deleted like those of the schedule, when they are older than
 func newBackupVerifyCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify [NAME|latest]",
-		Short: "Read a backup back, and see whether all of it can be restored",
-		Long: `Read a backup back, the newest if none is named, and see whether all of it can be restored. The exit code is 1 if not.
+		Short: "Verify that a backup can be restored",
+		Long: `Read an entire backup and check that it can be restored. Without a name, verify the newest backup. The exit code is 1 if verification fails.
 
-A node does it, a part of the data at a time, and serves meanwhile.`,
+One node reads the backup, a part at a time, and keeps serving clients.`,
 		Example:           "  kvctl backup verify\n  kvctl backup verify before-release",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: only(s.backupNames),
@@ -148,10 +148,10 @@ A node does it, a part of the data at a time, and serves meanwhile.`,
 			if done, err := out.data(w, p); done {
 				return err
 			}
-			_, err := fmt.Fprintf(w, "backup %s is being read back; %sbackup ls shows how far it is\n", p.Name, b.program)
+			_, err := fmt.Fprintf(w, "verification of backup %s started; check its progress with %sbackup ls\n", p.Name, b.program)
 			return err
 		}
-		seen, err := b.await(p, "reading backup "+p.Name+" back", func(seen *cluster.Backup) bool {
+		seen, err := b.await(p, "verifying backup "+p.Name, func(seen *cluster.Backup) bool {
 			return seen.Verified > was[seen.Name] || seen.Damage != ""
 		})
 		if err != nil {
@@ -166,7 +166,7 @@ A node does it, a part of the data at a time, and serves meanwhile.`,
 		case seen.Damage != "":
 			return errReported
 		case !done:
-			_, err = fmt.Fprintf(w, "backup %s is whole: %s, %s, as of %s\n", seen.Name, units.Plural(seen.Keys, "key"), units.Bytes(seen.Bytes), utc(seen.Taken))
+			_, err = fmt.Fprintf(w, "backup %s is intact: %s, %s, as of %s\n", seen.Name, units.Plural(seen.Keys, "key"), units.Bytes(seen.Bytes), utc(seen.Taken))
 		}
 		return err
 	})
@@ -179,9 +179,9 @@ const latest = "latest"
 // instead names the newest backup that is not known to be damaged, as the end of a sentence.
 func (b *backups) instead() string {
 	if good := target.Newest(b.status); good != nil {
-		return fmt.Sprintf("; the newest good one is %s of %s", good.Name, utc(good.Taken))
+		return fmt.Sprintf("; the newest good backup is %s, taken %s", good.Name, utc(good.Taken))
 	}
-	return fmt.Sprintf("; there is no other: make one now: %sbackup now", b.program)
+	return fmt.Sprintf("; there is no other backup: create one with %sbackup now", b.program)
 }
 
 // lostAfter is how long the nodes may say nothing of work that they have begun.
@@ -197,11 +197,11 @@ func (b *backups) await(p *cluster.BackupProgress, what string, done func(*clust
 		s, err := b.BackupsStatus(ctx)
 		switch {
 		case ctx.Err() != nil:
-			return nil, fmt.Errorf("stopped waiting, and it goes on: %sbackup ls shows how far it is", b.program)
+			return nil, fmt.Errorf("stopped waiting, but the operation continues: check its progress with %sbackup ls", b.program)
 		case err != nil && time.Since(alive) > lostAfter:
 			return nil, err
 		case err != nil:
-			tell.note(what + ": cannot look right now: " + err.Error())
+			tell.note(what + ": cannot get the status right now: " + err.Error())
 		default:
 			b.status = s
 			if one := find(s, p.Name); one != nil && done(one) {
@@ -213,7 +213,7 @@ func (b *backups) await(p *cluster.BackupProgress, what string, done func(*clust
 			} else if s.Problem != nil {
 				return nil, s.Problem
 			} else if time.Since(alive) > lostAfter {
-				return nil, fmt.Errorf("%s: it has stopped, probably with the node that did it: start it again", what)
+				return nil, fmt.Errorf("%s: interrupted, probably because the node running it stopped: start it again", what)
 			}
 		}
 		select {
@@ -240,17 +240,17 @@ func newBackupRemoveCommand(s *session) *cobra.Command {
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: only(s.backupNames),
 	}
-	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask whether to delete it")
+	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
 	out := &output{form: "text", forms: []string{"text"}}
 	cmd.RunE = s.onBackups(out, func(b *backups, args []string) error {
 		one := find(b.status, args[0])
 		if one == nil {
-			return fmt.Errorf("there is no backup %s; %sbackup ls --all lists them", printable(args[0]), b.program)
+			return fmt.Errorf("backup %s not found; list backups with %sbackup ls --all", printable(args[0]), b.program)
 		}
 		if !*yes {
-			what := fmt.Sprintf("Deleting backup %s of %s", one.Name, utc(one.Taken))
+			what := fmt.Sprintf("Deleting backup %s, taken %s", one.Name, utc(one.Taken))
 			if good := target.Newest(b.status); good != nil && good.Name == one.Name {
-				what += ", the newest"
+				what += " (the newest backup)"
 			}
 			fmt.Fprintln(forPeople(cmd.ErrOrStderr()), what+".")
 			if err := s.confirm(cmd); err != nil {
@@ -260,7 +260,7 @@ func newBackupRemoveCommand(s *session) *cobra.Command {
 		if err := b.DeleteBackup(cmd.Context(), cluster.NamedBackup{ClusterID: b.id, Name: one.Name}); err != nil {
 			return err
 		}
-		_, err := fmt.Fprintf(forPeople(cmd.OutOrStdout()), "backup %s is deleted\n", one.Name)
+		_, err := fmt.Fprintf(forPeople(cmd.OutOrStdout()), "backup %s deleted\n", one.Name)
 		return err
 	})
 	return cmd
@@ -270,18 +270,18 @@ func newBackupListCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
-		Short:   "List the backups, and up to when the cluster can be restored",
-		Long: `List the backups that are in their place, the newest first.
+		Short:   "List backups and their recovery windows",
+		Long: `List the backups in the backup location, newest first.
 
-With an archived log, every moment from a backup's TAKEN to its RESTORABLE TO can be restored. VERIFIED is when it was last read back whole.
+With log archiving, you can restore to any point in time between a backup's TAKEN and RESTORABLE TO. VERIFIED is when the backup last passed verification.
 
-With --from, no cluster is needed: this machine reads the location, and lists the clusters that have backups in it.`,
+With --from, no cluster is needed: the command reads the location directly and lists the clusters that have backups there.`,
 		Example: `  kvctl backup ls
   kvctl backup ls --from s3://acme/shop
   kvctl backup ls --from s3://acme/shop --of web/shop`,
 		Args: cobra.NoArgs,
 	}
-	all := cmd.Flags().Bool("all", false, "also those that were never finished and cannot be restored")
+	all := cmd.Flags().Bool("all", false, "include incomplete backups, which cannot be restored")
 	out := outputFlag(cmd, "wide", "json", "yaml")
 	location := new(locationFlags)
 	location.register(cmd)
@@ -343,9 +343,9 @@ func printBackupTable(w io.Writer, backups []cluster.Backup, now time.Time, all,
 func printOutlook(w io.Writer, b *backups) error {
 	s, now := b.status, b.now
 	if r := s.Running; r != nil {
-		p, what := pace{began: time.UnixMilli(int64(r.Started))}, "being made: "
+		p, what := pace{began: time.UnixMilli(int64(r.Started))}, "being created: "
 		if r.Verifying {
-			what = "being read back: "
+			what = "being verified: "
 		}
 		fmt.Fprintln(w, r.Name+" is "+what+p.text(r.Done, r.Total, now))
 	}
@@ -353,10 +353,10 @@ func printOutlook(w io.Writer, b *backups) error {
 	if s.Looked == 0 && len(s.Backups) == 0 {
 		line = "the backup location has not been read yet"
 	} else if target.Newest(s) == nil && s.Running == nil {
-		line += ": make one with " + b.program + "backup now"
+		line += ": create one with " + b.program + "backup now"
 	}
 	if s.Next != 0 {
-		line += "; the next is made at " + target.Moment(s.Next, now)
+		line += "; next backup at " + target.Moment(s.Next, now)
 	}
 	fmt.Fprintln(w, line)
 	if warning := s.EarlierBackups(); warning != "" {

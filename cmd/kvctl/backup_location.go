@@ -25,10 +25,10 @@ type locationFlags struct {
 
 func (f *locationFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.Var(&f.from, "from", "list the clusters in this location, from this machine and without a cluster: "+placeForms)
+	flags.Var(&f.from, "from", "read this backup location directly, without a cluster, and list the clusters in it: "+placeForms)
 	flags.StringVar(&f.of, "of", "", "with --from: list the backups of this cluster, given as ID, NAME or NAMESPACE/NAME")
 	flags.StringVar(&f.credentials, "credentials", "",
-		"with --from: directory with the files accessKeyID, secretAccessKey and, if needed, ca.crt (default: the environment, as for AWS tools)")
+		"with --from: directory with the files accessKeyID, secretAccessKey and, if needed, ca.crt (default: the standard AWS credential chain)")
 }
 
 // orElse returns a RunE that lists the location if one is given, and calls onCluster otherwise.
@@ -43,7 +43,7 @@ func (f *locationFlags) orElse(
 			}
 			return f.list(cmd, out, *all)
 		case f.of != "" || f.credentials != "":
-			return usageError{errors.New("--of and --credentials need --from, which names the location")}
+			return usageError{errors.New("--of and --credentials require --from")}
 		}
 		return onCluster(cmd, args)
 	}

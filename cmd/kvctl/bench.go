@@ -43,13 +43,13 @@ func newBenchCommand(s *session) *cobra.Command {
 		Short: "Measure throughput and latency",
 		Long: `Measure throughput and latency of the cluster, or of any Redis server at HOST:PORT.
 
-By default every connection sends its next command as soon as the last one is answered: this finds the highest throughput. With --rate, commands are sent on a schedule no matter how the server responds, and latency counts from the scheduled time. Use a rate well below the highest throughput to measure latency.
+By default, each connection sends its next command as soon as it receives a reply (closed loop), which measures peak throughput. With --rate, commands are sent on a schedule regardless of how the server responds (open loop), and latency is measured from the scheduled time. To measure latency, use a rate well below peak throughput.
 
-With --cluster-mode, every connection acts as a Redis Cluster client: it sends each command to the node that leads the key and follows MOVED. HOST:PORT is then the cluster port of any node.
+With --cluster-mode, each connection acts as a Redis Cluster client: it sends each command to the key's leader and follows MOVED redirects. HOST:PORT is then the cluster port of any node.
 
-The benchmark first writes its own keys, under a prefix that nobody else uses, and deletes them at the end, also after Ctrl-C. Should that fail, they expire an hour later. Outside of this machine it asks before it writes anything, unless you add --yes or run it from a script.
+The benchmark writes its own keys under a unique prefix and deletes them at the end, even after Ctrl-C. If the cleanup fails, the keys expire an hour later. Before writing to a remote server, it asks for confirmation unless you pass --yes or run it from a script.
 
-To measure several times on the same keys, use --keep for the first run and --no-fill for the others. The exit code is 1 if any command failed.`,
+To reuse the same keys across runs, pass --keep to the first run and --no-fill to the others. The exit code is 1 if any command failed.`,
 		Example: `  kvctl bench --duration 30s --svg bench.svg
   kvctl bench --rate 5000 --arrivals poisson --keys-distribution zipf
   kvctl bench --cluster-mode --connections 100
@@ -59,27 +59,27 @@ To measure several times on the same keys, use --keep for the first run and --no
 	o, flags := &f.options, cmd.Flags()
 	durationVar(flags, &o.Duration, "duration", 10*time.Second, "how long to measure; 0 means until --count is reached")
 	flags.Uint64Var(&o.Count, "count", 0, "number of commands to measure; 0 means until --duration is over")
-	durationVar(flags, &o.Warmup, "warmup", time.Second, "how long to run before measuring")
+	durationVar(flags, &o.Warmup, "warmup", time.Second, "warm-up time before measuring")
 	flags.IntVarP(&o.Connections, "connections", "c", 50, "number of connections")
-	flags.IntVarP(&o.Pipeline, "pipeline", "P", 1, "commands that a connection sends without waiting for a reply")
+	flags.IntVarP(&o.Pipeline, "pipeline", "P", 1, "number of commands that a connection sends without waiting for a reply")
 	flags.BoolVar(&o.ClusterMode, "cluster-mode", false, "send every command to the leader of its key, as Redis Cluster clients do")
-	flags.Float64Var(&o.Rate, "rate", 0, "commands per second, over all connections; 0 means as many as possible")
-	arrivals := flags.String("arrivals", "even", "with --rate: even, or poisson, as from many independent users")
+	flags.Float64Var(&o.Rate, "rate", 0, "total commands per second across all connections; 0 means no limit")
+	arrivals := flags.String("arrivals", "even", "with --rate: even, or poisson to simulate many independent users")
 	flags.IntVar(&o.Keys, "keys", 100_000, "number of keys")
-	flags.StringVar(&o.Prefix, "prefix", "", `first part of all keys (default: a new one for every run; "bench:" with --keep and --no-fill)`)
-	flags.StringVar(&f.distribution, "keys-distribution", string(bench.Uniform), "how often each key is used: uniform, zipf, sequential")
-	flags.Float64Var(&o.Skew, "skew", 0.99, "for zipf: near 0 all keys are equally popular, near 1 a few get most commands")
-	flags.StringVar(&f.values, "value-bytes", "128", "size of the values: a number, or MIN-MAX")
-	flags.Float64Var(&o.ReadFraction, "reads", 0.5, "fraction of the commands that read, from 0 to 1")
+	flags.StringVar(&o.Prefix, "prefix", "", `key prefix (default: unique for each run; "bench:" with --keep and --no-fill)`)
+	flags.StringVar(&f.distribution, "keys-distribution", string(bench.Uniform), "key access distribution: uniform, zipf or sequential")
+	flags.Float64Var(&o.Skew, "skew", 0.99, "skew for zipf: near 0, all keys are equally popular; near 1, a few keys get most commands")
+	flags.StringVar(&f.values, "value-bytes", "128", "value size in bytes: a number, or MIN-MAX")
+	flags.Float64Var(&o.ReadFraction, "reads", 0.5, "fraction of commands that are reads, from 0 to 1")
 	durationVar(flags, &o.Timeout, "timeout", 10*time.Second, "how long to wait for a reply")
-	flags.Uint64Var(&o.Seed, "seed", 0, "seed for keys and values; 0 means a random one")
-	flags.BoolVar(&f.noFill, "no-fill", false, "use the keys that --keep left, and leave them again")
+	flags.Uint64Var(&o.Seed, "seed", 0, "random seed for keys and values; 0 picks one")
+	flags.BoolVar(&f.noFill, "no-fill", false, "reuse the keys from a run with --keep, and keep them afterwards")
 	flags.BoolVar(&f.keep, "keep", false, "do not delete the keys at the end; they never expire")
-	flags.BoolVarP(&f.yes, "yes", "y", false, "do not ask before writing")
+	flags.BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation before writing")
 	flags.BoolVarP(&f.quiet, "quiet", "q", false, "print only the result")
 	flags.StringVar(&f.json, "json", "", "also write the result to this file as JSON; - prints it instead of the text")
-	flags.StringVar(&f.svg, "svg", "", "also draw the result into this SVG file")
-	flags.StringVar(&f.png, "png", "", "also draw the result into this PNG file")
+	flags.StringVar(&f.svg, "svg", "", "also write a chart of the result to this SVG file")
+	flags.StringVar(&f.png, "png", "", "also write a chart of the result to this PNG file")
 	for name, choices := range map[string][]string{"arrivals": {"even", "poisson"}, "keys-distribution": {"uniform", "zipf", "sequential"}} {
 		cobra.CheckErr(cmd.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(choices, cobra.ShellCompDirectiveNoFileComp)))
 	}
@@ -92,7 +92,7 @@ To measure several times on the same keys, use --keep for the first run and --no
 			o.Poisson = *arrivals == "poisson"
 			return nil
 		}
-		return usageError{fmt.Errorf("--arrivals %q: want even or poisson", *arrivals)}
+		return usageError{fmt.Errorf("--arrivals %q: must be even or poisson", *arrivals)}
 	}
 	return cmd
 }
@@ -227,7 +227,7 @@ func (s *session) addresses(ctx context.Context, o *target.Observation, port tar
 		}
 	}
 	if len(all) == 0 {
-		return nil, nil, fmt.Errorf("%w: none answers", keytrace.ErrNoNode)
+		return nil, nil, fmt.Errorf("%w: no node responds", keytrace.ErrNoNode)
 	}
 	return all, reach, nil
 }
@@ -243,7 +243,7 @@ func parseRange(text string) (low, high int, err error) {
 		high, err = strconv.Atoi(to)
 	}
 	if err != nil {
-		return 0, 0, fmt.Errorf("--value-bytes %q: want a number, or MIN-MAX", text)
+		return 0, 0, fmt.Errorf("--value-bytes %q: must be a number or MIN-MAX", text)
 	}
 	return low, high, nil
 }

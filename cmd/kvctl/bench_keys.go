@@ -44,11 +44,11 @@ func (f *benchFlags) chooseKeys() {
 func (f *benchFlags) announce(cmd *cobra.Command, s *session) error {
 	o := &f.options
 	if !f.quiet || !f.here {
-		end := "are deleted at the end"
+		end := "will be deleted at the end"
 		if f.keep || f.noFill {
-			end = "stay"
+			end = "will be kept"
 		}
-		fmt.Fprintf(forPeople(cmd.ErrOrStderr()), "Writing %s (%s) to %s.\nThey begin with %q and %s.\n", units.Plural(o.Keys, "key"),
+		fmt.Fprintf(forPeople(cmd.ErrOrStderr()), "Writing %s (%s) to %s.\nThey have the prefix %q and %s.\n", units.Plural(o.Keys, "key"),
 			units.Bytes(uint64(o.Keys)*uint64(o.MinValueBytes+o.MaxValueBytes)/2), f.title, o.Prefix, end)
 	}
 	if f.here || f.yes {
@@ -63,11 +63,11 @@ func (f *benchFlags) fill(cmd *cobra.Command) error {
 	err := f.onEveryKey(cmd.Context(), cmd, bench.Fill, "writing keys", written)
 	if errors.Is(err, context.Canceled) {
 		o := &f.options
-		left := "are deleted again"
+		left := "are being deleted"
 		if f.keep {
-			left = "stay"
+			left = "are kept"
 		}
-		err = fmt.Errorf("stopped while writing: %s of %s were written, and %s", units.Count(written.Load()), units.Plural(o.Keys, "key"), left)
+		err = fmt.Errorf("interrupted while writing: %s of %s were written and %s", units.Count(written.Load()), units.Plural(o.Keys, "key"), left)
 		// Those that come next may have been under way.
 		o.Keys = min(o.Keys, int(written.Load())+o.Connections*max(o.Pipeline, 16))
 	}
@@ -78,9 +78,9 @@ func (f *benchFlags) fill(cmd *cobra.Command) error {
 func (f *benchFlags) clean(cmd *cobra.Command) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(cmd.Context()), cleanTime)
 	defer cancel()
-	if err := f.onEveryKey(ctx, cmd, bench.Clean, "deleting the keys", new(atomic.Int64)); err != nil {
+	if err := f.onEveryKey(ctx, cmd, bench.Clean, "deleting keys", new(atomic.Int64)); err != nil {
 		expiry := durationValue(f.options.TTL.Round(time.Minute))
-		fmt.Fprintf(forPeople(cmd.ErrOrStderr()), "Not all keys that begin with %q could be deleted: they expire within %s.\n%v\n", f.options.Prefix, &expiry, err)
+		fmt.Fprintf(forPeople(cmd.ErrOrStderr()), "Some keys with the prefix %q could not be deleted. They expire within %s.\n%v\n", f.options.Prefix, &expiry, err)
 	}
 }
 

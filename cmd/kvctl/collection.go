@@ -91,10 +91,10 @@ func (a *api) putAll(ctx context.Context, key, text string, ttl time.Duration) (
 	in := json.NewDecoder(strings.NewReader(text))
 	in.DisallowUnknownFields()
 	if err := in.Decode(c); err != nil {
-		return nil, usageError{fmt.Errorf(`the value is no collection as JSON: %w: want such as {"type":"list","elements":[{"value":"a"}]}`, err)}
+		return nil, usageError{fmt.Errorf(`the value is not a collection in JSON: %w: expected, for example, {"type":"list","elements":[{"value":"a"}]}`, err)}
 	}
 	if c.Page != "" {
-		return nil, usageError{errors.New("the value is a part of a longer collection: get --raw prints all of it")}
+		return nil, usageError{errors.New("the value is a truncated collection: use get --raw to print all elements")}
 	}
 	method, path := http.MethodPut, elementsPath(key)
 	if ttl > 0 {

@@ -11,13 +11,13 @@ import (
 )
 
 // errDeclined means that a person did not want it after all.
-var errDeclined = errors.New("nothing was done")
+var errDeclined = errors.New("canceled, nothing was changed")
 
 // confirm asks a person whether to do what was just announced. Scripts, which nobody could
 // answer for, go on.
 func (s *session) confirm(cmd *cobra.Command) error {
 	if s.talking {
-		return usageError{errors.New("nothing was done: add --yes if you want this")}
+		return usageError{errors.New("nothing was changed: pass --yes to confirm")}
 	}
 	in, ok := cmd.InOrStdin().(*os.File)
 	if !ok || !isTerminal(in) || !isTerminal(cmd.ErrOrStderr()) {

@@ -27,12 +27,12 @@ func newCoordinateCommand(s *session) *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "coordinate --seeds NAME=HOST:PORT[,...]",
-		Short: "Coordinate nodes that you start yourself, without Kubernetes",
-		Long: `Coordinate nodes that you start yourself, without Kubernetes: in containers, as systemd services, on several machines.
+		Short: "Run the coordinator for nodes that you start yourself",
+		Long: `Run the coordinator for nodes that you start yourself, without Kubernetes: in containers, as systemd services, or on several machines.
 
-The seeds are the nodes of a new cluster: the name of each (kvnode --name) and the address of its peer port. Without NAME= the host is the name. The cluster starts when all seeds answer and are empty. Its state is kept in --dir: from then on the seeds no longer matter. Nodes keep serving while the coordinator is away, but no data moves.
+--seeds lists the nodes of a new cluster, each with its name (kvnode --name) and peer address. If you omit NAME=, the host is used as the name. The cluster starts when all seeds are reachable and empty. After that, its state is stored in --dir and the seeds are ignored. While the coordinator is down, the nodes keep serving clients, but no data is rebalanced.
 
-Other kvctl commands find the cluster through the same --dir. addnode takes the peer address of the new node. After removenode, stop the emptied node yourself.`,
+Other kvctl commands find the cluster through the same --dir. addnode takes the peer address of the new node. After removenode, stop the drained node yourself.`,
 		Example: `  kvctl coordinate --dir /data --seeds n1=n1:7000,n2=n2:7000,n3=n3:7000
   kvctl --dir /data addnode n4 n4:7000
   kvctl coordinate --dir /data --seeds n1=n1:7000 \
@@ -68,15 +68,15 @@ Other kvctl commands find the cluster through the same --dir. addnode takes the 
 	}
 	flags := cmd.Flags()
 	flags.StringSliceVar(&seeds, "seeds", nil, "the nodes of a new cluster, each as NAME=HOST:PORT or HOST:PORT (required)")
-	flags.IntVar(&options.ReplicationFactor, "replication-factor", 0, "copies of every key in a new cluster (default 3, or fewer with fewer nodes)")
-	flags.IntVar(&options.Partitions, "partitions", 0, "partitions that a new cluster begins with, a power of two; it splits them when it grows (default as many as its nodes need)")
+	flags.IntVar(&options.ReplicationFactor, "replication-factor", 0, "number of replicas of each partition in a new cluster (default 3, or the number of nodes if lower)")
+	flags.IntVar(&options.Partitions, "partitions", 0, "initial number of partitions in a new cluster, a power of two; they are split as the cluster grows (default: based on the number of nodes)")
 	flags.Var(&options.Databases, "databases", layoutUsage)
-	flags.IntVar(&options.VirtualNodes, "virtual-nodes", 128, "virtual nodes of each node on the ring of a new cluster")
+	flags.IntVar(&options.VirtualNodes, "virtual-nodes", 128, "number of virtual nodes per node on the hash ring of a new cluster")
 	flags.Int64Var(&options.CompactionOperations, "compaction-operations", 0, "write a snapshot of a partition after this many operations; 0 means 100000")
 	peers.register(flags)
 	backups.register(flags, false)
 	restore.register(flags, false)
-	flags.BoolVarP(&quiet, "quiet", "q", false, "log only what goes wrong")
+	flags.BoolVarP(&quiet, "quiet", "q", false, "log only warnings and errors")
 	out = addressesFlag(cmd)
 	cobra.CheckErr(cmd.MarkFlagRequired("seeds"))
 	return cmd
@@ -90,11 +90,11 @@ type peerFlags struct {
 }
 
 func (f *peerFlags) register(s *pflag.FlagSet) {
-	s.StringVar(&f.files.Cert, "peer-cert-file", "", "PEM file with the coordinator's certificate, of role operator, as kvctl pki init makes it. A replaced file is used without a restart")
-	s.StringVar(&f.files.Key, "peer-key-file", "", "PEM file with the private key of that certificate")
-	s.StringVar(&f.files.CA, "peer-ca-file", "", "PEM file with the authorities that sign the certificates of nodes")
-	s.StringVar(&f.name, "peer-name", "", "name of the cluster in certificates, such as demo.shop")
-	s.BoolVar(&f.require, "require-peer-tls", false, "talk to no node without TLS; =false lets nodes go back to connections without (default: nodes need TLS once all of them use it)")
+	s.StringVar(&f.files.Cert, "peer-cert-file", "", "PEM file with the coordinator's certificate (role operator), as created by kvctl pki init; reloaded when it changes")
+	s.StringVar(&f.files.Key, "peer-key-file", "", "PEM file with the private key for --peer-cert-file")
+	s.StringVar(&f.files.CA, "peer-ca-file", "", "PEM file with the CA certificates that sign node certificates")
+	s.StringVar(&f.name, "peer-name", "", "cluster name in the certificates, such as demo.shop")
+	s.BoolVar(&f.require, "require-peer-tls", false, "require TLS for all node connections; =false lets nodes return to plaintext (default: required once all nodes use TLS)")
 }
 
 // peers returns the coordinator's certificate, nil if it has none.
@@ -104,7 +104,7 @@ func (f *peerFlags) peers(s *pflag.FlagSet) (*localcluster.Peers, error) {
 		return nil, nil
 	}
 	if f.files.Cert == "" || f.files.Key == "" || f.files.CA == "" || f.name == "" {
-		return nil, errors.New("peer TLS needs --peer-cert-file, --peer-key-file, --peer-ca-file and --peer-name")
+		return nil, errors.New("peer TLS requires --peer-cert-file, --peer-key-file, --peer-ca-file and --peer-name")
 	}
 	name, err := pki.ParseName(f.name)
 	if err != nil {
@@ -125,7 +125,7 @@ func parseSeed(text string) (localcluster.NewNode, error) {
 	}
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || host == "" || port == "" {
-		return localcluster.NewNode{}, fmt.Errorf("seed %q: want NAME=HOST:PORT or HOST:PORT", text)
+		return localcluster.NewNode{}, fmt.Errorf("seed %q: must be NAME=HOST:PORT or HOST:PORT", text)
 	}
 	if !named {
 		name = host

@@ -60,14 +60,14 @@ func (s *session) onKey(out *output, announce bool, run func(*cobra.Command, *ke
 func newPutCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "put KEY [VALUE|-]",
-		Short: "Write a key and show the result on every copy",
-		Long: `Write a key and show the result on every copy.
+		Short: "Write a key and show the result on each replica",
+		Long: `Write a key and show the result on each replica.
 
-The value is the second argument, or comes from a file with --file, or from the standard input if the argument is "-". Files and input are stored byte for byte, a newline at the end included, up to 64 MiB. To store a single dash, write it after "--".
+The value is the second argument, the contents of --file, or standard input if the argument is "-". Files and standard input are stored byte for byte, including any trailing newline, up to 64 MiB. To store a single dash, put it after "--".
 
-With --json the value is a hash, a list, a set or a sorted set, as "get --raw" prints it: elements with a name, a value or a score. What the key held before is gone.
+With --json, the value is a hash, list, set or sorted set in the format that "get --raw" prints: elements with a name, a value or a score. It replaces the key's previous value.
 
-The write succeeds once a majority of the copies have it on disk. The command then waits up to five seconds to report on the others. VERSION counts the changes in the key's partition, so one write has the same version in every copy.`,
+The write succeeds once a majority of replicas have it on disk. The command then waits up to five seconds to report on the others. VERSION counts the changes in the key's partition, so a write has the same version on every replica.`,
 		Example: `  kvctl put apple 123
   kvctl put session:7 token --ttl 30m
   kvctl put photo --file photo.jpg
@@ -77,14 +77,14 @@ The write succeeds once a majority of the copies have it on disk. The command th
 		Args:              cobra.RangeArgs(1, 2),
 		ValidArgsFunction: only(s.keyNames),
 	}
-	ttl := durationFlag(cmd.Flags(), "ttl", 0, "time to live, such as 30s, or 30 for seconds; 0 means forever")
-	file := cmd.Flags().StringP("file", "f", "", "read the value from this file; - is the standard input")
-	asJSON := cmd.Flags().Bool("json", false, "the value is a hash, list, set or sorted set as JSON")
+	ttl := durationFlag(cmd.Flags(), "ttl", 0, "time to live, such as 30s; a plain number is in seconds, and 0 means no expiry")
+	file := cmd.Flags().StringP("file", "f", "", "read the value from this file; - means standard input")
+	asJSON := cmd.Flags().Bool("json", false, "parse the value as a hash, list, set or sorted set in JSON")
 	out := outputFlag(cmd, "json", "yaml")
 	var value string
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) (err error) {
 		if *ttl < 0 {
-			return usageError{fmt.Errorf("--ttl %s: want a positive time", *ttl)}
+			return usageError{fmt.Errorf("--ttl %s: must be a positive duration", *ttl)}
 		}
 		value, err = readValue(cmd, args, *file)
 		return err
@@ -117,15 +117,15 @@ func newGetCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "get KEY",
 		Short: "Read a key",
-		Long: `Read a key from the first node with a copy that answers. Whichever node that is, you get the newest acknowledged value, unless the cluster is configured with "reads: Any". The exit code is 1 if the key does not exist.
+		Long: `Read a key through the first of its replicas that responds. Any node returns the latest acknowledged value, unless the cluster is configured with "reads: Any". The exit code is 1 if the key does not exist.
 
-A hash, a list, a set or a sorted set is shown as JSON: its first 1,000 elements, or with --raw all of them.`,
+Hashes, lists, sets and sorted sets are printed as JSON, limited to the first 1,000 elements unless you pass --raw.`,
 		Example:           "  kvctl get apple\n  kvctl get photo --raw >photo.jpg",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: only(s.keyNames),
 	}
-	raw := cmd.Flags().Bool("raw", false, "print only the value, byte for byte and whole")
-	when := cmd.Flags().String("at", "", "read what the key held then, from a backup: "+pastForms)
+	raw := cmd.Flags().Bool("raw", false, "print only the value, byte for byte and without truncation")
+	when := cmd.Flags().String("at", "", "read the key from the backups as of this point: "+pastForms)
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("at", s.backupNames))
 	out := outputFlag(cmd, "json", "yaml")
 	cmd.RunE = s.onKey(out, false, func(cmd *cobra.Command, tr *keytrace.Trace, args []string) error {
@@ -182,8 +182,8 @@ A hash, a list, a set or a sorted set is shown as JSON: its first 1,000 elements
 func newDelCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "del KEY",
-		Short:             "Delete a key and show the result on every copy",
-		Long:              `Delete a key and show the result on every copy. The exit code is 1 if the key did not exist.`,
+		Short:             "Delete a key and show the result on each replica",
+		Long:              `Delete a key and show the result on each replica. The exit code is 1 if the key did not exist.`,
 		Example:           "  kvctl del apple",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: only(s.keyNames),
@@ -207,7 +207,7 @@ func newDelCommand(s *session) *cobra.Command {
 		case "ok":
 			tr.PrintDel(w)
 		case "missing":
-			fmt.Fprintf(w, "there is no key %s\n", printable(args[0]))
+			fmt.Fprintf(w, "key %s not found\n", printable(args[0]))
 		}
 		return delErr
 	})
@@ -225,10 +225,10 @@ func newRedisCommand(s *session) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.SetInterspersed(false) // what follows the command is its own
-	node := flags.String("node", "", "node to send it to (default: the first that answers)")
+	node := flags.String("node", "", "node to send the command to (default: the first that responds)")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("node", s.nodeNames))
-	timeout := durationFlag(flags, "timeout", redisTimeout, "how long to wait for the reply; commands that wait for others, such as BLPOP, take their time")
-	stdin := flags.BoolP("stdin", "x", false, "read the last argument from the standard input, byte for byte")
+	timeout := durationFlag(flags, "timeout", redisTimeout, "how long to wait for the reply; does not apply to blocking commands such as BLPOP")
+	stdin := flags.BoolP("stdin", "x", false, "read the last argument from standard input, byte for byte")
 	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
 		if *stdin {
 			last, err := readInput(cmd)

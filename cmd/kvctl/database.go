@@ -19,7 +19,7 @@ type databaseValue int
 func (d *databaseValue) Set(text string) error {
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 0 || n >= ring.Databases {
-		return fmt.Errorf("want a database from 0 to %d", ring.Databases-1)
+		return fmt.Errorf("must be a database number from 0 to %d", ring.Databases-1)
 	}
 	*d = databaseValue(n)
 	return nil
@@ -31,14 +31,15 @@ func (d *databaseValue) String() string { return strconv.Itoa(int(*d)) }
 // Type implements pflag.Value.
 func (d *databaseValue) Type() string { return "number" }
 
-const layoutUsage = "databases of a new cluster: Spread (database 0 over all nodes, 1 to 15 in one partition each) or Whole (0 in one partition, too, for applications made for one Redis); cannot be changed later"
+const layoutUsage = "database layout of a new cluster: Spread (database 0 is sharded across all nodes; 1 to 15 use one partition each) " +
+	"or Whole (database 0 also uses one partition, for applications written for standalone Redis); cannot be changed later"
 
 // databaseFlag gives commands about keys the flag --db. In the shell it is the one that was
 // selected there, unless they say otherwise.
 func (s *session) databaseFlag(commands ...*cobra.Command) {
 	for _, cmd := range commands {
 		d := databaseValue(s.database)
-		cmd.Flags().Var(&d, "db", fmt.Sprintf("database of the keys, 0 to %d", ring.Databases-1))
+		cmd.Flags().Var(&d, "db", fmt.Sprintf("database number, 0 to %d", ring.Databases-1))
 		cobra.CheckErr(cmd.RegisterFlagCompletionFunc("db", s.databaseNames))
 	}
 }

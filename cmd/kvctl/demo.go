@@ -29,21 +29,21 @@ func newDemoCommand() *cobra.Command {
 	f := new(demoFlags)
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "See in a minute what a cluster does and survives",
-		Long: `See in a minute what a cluster does and survives.
+		Short: "Run a one-minute demo of scaling and failover",
+		Long: `Run a one-minute demo of scaling and failover.
 
-Starts three nodes on this machine, in a new folder, and writes keys. Then, under a load that checks every answer, it adds two nodes, kills one with -9 and removes one. Finally it reads every key back and prints the result. The exit code is 1 if anything was lost or any answer was wrong.`,
+The demo starts three nodes on this machine, in a new directory, and writes keys. Under a load that checks every reply, it then adds two nodes, kills one with SIGKILL and removes one. Finally, it verifies every key and prints the result. The exit code is 1 if any data was lost or any reply was wrong.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd) },
 	}
 	flags := cmd.Flags()
 	flags.IntVar(&f.keys, "keys", 100_000, "number of keys")
-	flags.Float64Var(&f.rate, "rate", 2000, "operations per second while nodes come and go; 0 means no limit")
-	flags.IntVar(&f.port, "port", 0, "first port; 0 means any free one")
-	flags.StringVar(&f.binary, "kvnode", "", "kvnode program (default: the one beside kvctl, or in PATH, or kvctl itself)")
-	flags.BoolVar(&f.secure, "secure", false, "do it all with a password, and certificates between the nodes")
-	flags.BoolVar(&f.keep, "keep", false, "keep the folder with data and logs")
-	durationVar(flags, &f.patience, "patience", time.Minute, "how long each stage may take")
+	flags.Float64Var(&f.rate, "rate", 2000, "operations per second during scaling and failover; 0 means no limit")
+	flags.IntVar(&f.port, "port", 0, "first port; 0 picks a free one")
+	flags.StringVar(&f.binary, "kvnode", "", "path of the kvnode binary (default: next to kvctl, then in PATH, then kvctl itself)")
+	flags.BoolVar(&f.secure, "secure", false, "enable password authentication and TLS between nodes")
+	flags.BoolVar(&f.keep, "keep", false, "keep the directory with data and logs")
+	durationVar(flags, &f.patience, "patience", time.Minute, "timeout for each stage")
 	return cmd
 }
 
@@ -117,7 +117,7 @@ func (d *demo) play(ctx context.Context) error {
 	go func() { loadEnded <- d.load.Run(loadCtx) }()
 	err := d.stage(ctx, "adding nodes", d.grow)
 	if err == nil {
-		err = d.stage(ctx, "killing a node and waiting until it is back", d.kill)
+		err = d.stage(ctx, "killing a node and waiting for it to recover", d.kill)
 	}
 	if err == nil {
 		err = d.stage(ctx, "removing a node", d.shrink)
@@ -126,7 +126,7 @@ func (d *demo) play(ctx context.Context) error {
 	if err = errors.Join(err, <-loadEnded); err != nil {
 		return err
 	}
-	if err := d.stage(ctx, "reading every key back", d.readBack); err != nil {
+	if err := d.stage(ctx, "verifying all keys", d.readBack); err != nil {
 		return err
 	}
 	fmt.Fprint(d.out, d.account.String())

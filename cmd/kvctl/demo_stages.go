@@ -38,7 +38,7 @@ func newDemo(f *demoFlags, c *localcluster.Cluster, folder target.Target, out, e
 func (d *demo) stage(ctx context.Context, doing string, stage func(context.Context) error) error {
 	d.clear = showProgress(d.errOut, func() string { return doing })
 	defer d.clear()
-	ctx, cancel := context.WithTimeoutCause(ctx, d.flags.patience, fmt.Errorf("not done after %s", d.flags.patience))
+	ctx, cancel := context.WithTimeoutCause(ctx, d.flags.patience, fmt.Errorf("timed out after %s", d.flags.patience))
 	defer cancel()
 	err := stage(ctx)
 	if err != nil && ctx.Err() != nil {
@@ -54,12 +54,12 @@ func (d *demo) troubles() (errs []error) {
 	}
 	for _, n := range d.status.Nodes {
 		if n.Problem != "" {
-			errs = append(errs, fmt.Errorf("%s, started again %d times (%s): %s", n.Name, n.Restarts, cmp.Or(n.LastExit, "never ended"), n.Problem))
+			errs = append(errs, fmt.Errorf("%s, restarted %d times (%s): %s", n.Name, n.Restarts, cmp.Or(n.LastExit, "never exited"), n.Problem))
 		}
 	}
 	if d.load != nil {
 		if e := d.load.Stats().LastError; e != "" {
-			errs = append(errs, fmt.Errorf("the load's last error: %s", e))
+			errs = append(errs, fmt.Errorf("last error of the load generator: %s", e))
 		}
 	}
 	return errs
@@ -95,7 +95,7 @@ func (d *demo) start(ctx context.Context) error {
 	for _, n := range d.status.Nodes {
 		where = append(where, n.Name+" on "+n.RESP)
 	}
-	d.say("%s serve after %s: %s, %d copies of each", strings.Join(where, ", "),
+	d.say("%s ready after %s: %s, %d replicas each", strings.Join(where, ", "),
 		since(began), units.Plural(d.status.Partitions, "partition"), d.status.ReplicationFactor)
 	return nil
 }
@@ -129,7 +129,7 @@ func (d *demo) fill(ctx context.Context) error {
 		return err
 	}
 	took := time.Since(began)
-	d.say("%d keys written, each acknowledged, in %s (%.0f per second)", d.load.Stats().Written, since(began),
+	d.say("%d keys written and acknowledged in %s (%.0f per second)", d.load.Stats().Written, since(began),
 		float64(d.flags.keys)/took.Seconds())
 	return nil
 }
@@ -152,7 +152,7 @@ func (d *demo) grow(ctx context.Context) error {
 	for i := range demoNewNodes {
 		names = append(names, fmt.Sprintf("n%d", demoNodes+i+1))
 	}
-	pause, err := d.underLoad("while nodes joined", func() error {
+	pause, err := d.underLoad("while nodes were joining", func() error {
 		for _, name := range names {
 			if err := d.cluster.AddNode(localcluster.NewNode{Name: name}); err != nil {
 				return err
@@ -165,14 +165,14 @@ func (d *demo) grow(ctx context.Context) error {
 	}
 	d.load.SetAddresses(d.addresses())
 	m := d.noteMoves(&before)
-	d.say("%s added: %s in %s; longest pause of the load %s", strings.Join(names, " and "), m, since(began), pause)
+	d.say("%s added: %s in %s; longest pause %s", strings.Join(names, " and "), m, since(began), pause)
 	return nil
 }
 
 func (d *demo) kill(ctx context.Context) error {
 	victim := slices.MaxFunc(d.status.Nodes, func(a, b localcluster.Node) int { return cmp.Compare(a.Leaders, b.Leaders) })
 	began := time.Now()
-	pause, err := d.underLoad("while a node was dead", func() error {
+	pause, err := d.underLoad("while a node was down", func() error {
 		if err := d.cluster.Kill(victim.Name); err != nil {
 			return err
 		}
@@ -189,7 +189,7 @@ func (d *demo) kill(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.say("%s, leader of %s, killed with -9: started again, and all as before after %s; longest pause %s",
+	d.say("%s, leader of %s, killed with -9: restarted and fully recovered after %s; longest pause %s",
 		victim.Name, units.Plural(victim.Leaders, "partition"), since(began), pause)
 	return nil
 }
@@ -197,7 +197,7 @@ func (d *demo) kill(ctx context.Context) error {
 func (d *demo) shrink(ctx context.Context) error {
 	before, began := d.status, time.Now()
 	name := d.status.Nodes[0].Name
-	pause, err := d.underLoad("while a node left", func() error {
+	pause, err := d.underLoad("while a node was leaving", func() error {
 		if err := d.cluster.RemoveNode(name); err != nil {
 			return err
 		}
@@ -219,7 +219,7 @@ func (d *demo) readBack(ctx context.Context) error {
 	if v.Read < v.Keys && ctx.Err() != nil {
 		return errors.New(v.LastError)
 	}
-	d.say("every key read back in %s", since(began))
+	d.say("all keys verified in %s", since(began))
 	return nil
 }
 
@@ -230,7 +230,7 @@ type moved struct {
 }
 
 func (m moved) String() string {
-	return fmt.Sprintf("%d copies of partitions moved, with %d keys,", m.partitions, m.keys)
+	return fmt.Sprintf("%d replicas with %d keys moved", m.partitions, m.keys)
 }
 
 // noteMoves compares what the nodes hold now with what they held before.
@@ -268,9 +268,9 @@ func (a *account) String() string {
 	}
 	fmt.Fprintf(&b, "\nkeys            %d acknowledged, %d read back\n", v.Acknowledged, v.Read)
 	fmt.Fprintf(&b, "lost            %d\n", v.Lost+v.Wrong)
-	fmt.Fprintf(&b, "answers checked %d reads and %d writes; %d wrong\n",
+	fmt.Fprintf(&b, "replies checked %d reads and %d writes; %d wrong\n",
 		stats.Total.Reads.Succeeded+uint64(v.Read), stats.Total.Writes.Succeeded, stats.Violations.Total()+uint64(v.Lost+v.Wrong))
-	fmt.Fprintf(&b, "moved           %d copies of partitions, %d copies of keys\n", a.moved.partitions, a.moved.keys)
+	fmt.Fprintf(&b, "moved           %d replicas with %d keys\n", a.moved.partitions, a.moved.keys)
 	fmt.Fprintf(&b, "longest pause   %s, %s\n", short(longest.Millis), when)
 	fmt.Fprintf(&b, "took            %s\n", since(a.began))
 	for _, sample := range append(stats.Violations.Samples, v.Samples...) {

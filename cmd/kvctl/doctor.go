@@ -14,11 +14,10 @@ import (
 func newDoctorCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Say what is wrong with the cluster, and what to do",
-		Long: `Say what is wrong with the cluster, and what to do.
+		Short: "Diagnose problems and suggest fixes",
+		Long: `Diagnose problems in the cluster and suggest fixes.
 
-The exit code is 1 if there is a problem. Notes, which are about weaknesses and about
-what is under way, do not count.`,
+The exit code is 1 if a problem is found. Notes point out risks and operations in progress, and do not affect the exit code.`,
 		Args: cobra.NoArgs,
 	}
 	out := outputFlag(cmd, "json", "yaml")
@@ -56,8 +55,8 @@ func printFindings(w io.Writer, o *target.Observation, findings []doctor.Finding
 	}
 	if doctor.Healthy(findings) && !o.Stopped {
 		s := o.Summarize()
-		fmt.Fprintf(w, "%s is well: %s, %s with a leader and %s each\n",
-			o.Name, units.Plural(len(s.Nodes), "node"), units.Plural(s.Partitions, "partition"), units.Plural(s.ReplicationFactor, "copy"))
+		fmt.Fprintf(w, "%s is healthy: %s, %s with a leader and %s each\n",
+			o.Name, units.Plural(len(s.Nodes), "node"), units.Plural(s.Partitions, "partition"), units.Plural(s.ReplicationFactor, "replica"))
 		if b := o.Backups; b != nil && b.Settings.Place.URL != "" {
 			fmt.Fprintln(w, target.Restorable(b, o.At))
 		}

@@ -29,16 +29,16 @@ import (
 func newDumpCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dump",
-		Short: "Print keys of all types with what they hold, for restore",
-		Long: `Print keys of all types with what they hold, one JSON object a line, for "restore" or another program.
+		Short: "Print keys and their values as JSON lines",
+		Long: `Print keys of all types with their values, one JSON object per line, as input for "restore" or another program.
 
-It covers all databases unless --db is given, and streams with their consumer groups. Without --db and --prefix it includes the function libraries. Users and CONFIG SET settings are only in backups.
+The dump covers all databases unless --db is given, and includes the consumer groups of streams. Without --db and --prefix, it also includes function libraries. Users and CONFIG SET settings are included only in backups.
 
-Keys that exist throughout are there, with a value that they had meanwhile: it is no picture of one moment. If a node fails on the way, another one goes on, and some lines may come twice.`,
+A dump is not a point-in-time snapshot. It contains every key that exists for the entire run, with a value that the key had during the run. If a node fails, the dump continues on another node, and some lines may be repeated.`,
 		Example: "  kvctl dump >all.json\n  kvctl dump --prefix session: | wc -l",
 		Args:    cobra.NoArgs,
 	}
-	prefix := cmd.Flags().String("prefix", "", "only keys that begin with this")
+	prefix := cmd.Flags().String("prefix", "", "dump only keys with this prefix")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("prefix", s.prefixNames))
 	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, _ []string) error {
 		d, done := s.newDumper(cmd, t, *prefix, time.Time{}), func() {}
@@ -118,7 +118,7 @@ func (d *dumper) incomplete() error {
 	var missing []error
 	if d.stateless > 0 {
 		missing = append(missing, fmt.Errorf("the consumer groups and state of %s are missing (%s): "+
-			"the user needs +xinfo and +xpending, and the nodes must run this version",
+			"the user needs +xinfo and +xpending, and the nodes must run the same version as kvctl",
 			units.Plural(d.stateless, "stream"), strings.Join(d.named, ", ")))
 	}
 	if d.librariesErr != nil {
@@ -153,7 +153,7 @@ func (d *dumper) writeKeys(ctx context.Context) error {
 	}
 }
 
-var errBrokenAnswer = errors.New("the node's answer broke off")
+var errBrokenAnswer = errors.New("the node's response was cut off")
 
 // copyLines copies whole lines, but not the last one if that names the next page, which it returns.
 func (d *dumper) copyLines(in io.Reader) (page string, err error) {
@@ -237,7 +237,7 @@ func (a *api) librariesOfOldNode(ctx context.Context) (libraries []rpc.LibraryJS
 		codes, sound = rdb.ReadLibraries(reply.Text)
 	}
 	if !sound {
-		return nil, errors.New("the reply to FUNCTION DUMP is damaged")
+		return nil, errors.New("the reply to FUNCTION DUMP is corrupt")
 	}
 	for _, code := range codes {
 		libraries = append(libraries, rpc.NewLibraryJSON(rdb.LibraryEntry(code).Key, code))

@@ -26,7 +26,7 @@ func notKeys(ctx context.Context, conn *respclient.Conn) string {
 	}{{"users", configuredUsers}, {"settings", changedSettings}} {
 		names, err := part.list(ctx, conn)
 		if refusal, ok := errors.AsType[respclient.ServerError](err); ok && refusal.Prefix() == "NOPERM" {
-			names = []string{"this user may not list them"}
+			names = []string{"this user is not allowed to list them"}
 		}
 		if len(names) > 0 {
 			found = append(found, fmt.Sprintf("%s (%s)", part.what, escape.Text(strings.Join(names, ", "))))
@@ -35,7 +35,7 @@ func notKeys(ctx context.Context, conn *respclient.Conn) string {
 	if len(found) == 0 {
 		return ""
 	}
-	return "Not included: " + strings.Join(found, " and ") + ". Only backups carry them.\n"
+	return "Not included: " + strings.Join(found, " and ") + ". Only backups include them.\n"
 }
 
 // configuredUsers returns the names of the users, without a default user that is unchanged.

@@ -12,23 +12,19 @@ import (
 func newEmptyMachineCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "emptymachine MACHINE",
-		Short: "Move all nodes of the cluster off a machine, volumes too",
-		Long: `Move all nodes of the cluster off a machine (a Kubernetes node), volumes too, and keep
-new ones off it: for a machine that will be repaired or removed.
+		Short: "Move the cluster's pods and volumes off a Kubernetes node",
+		Long: `Cordon a machine (a Kubernetes node) and move the cluster's pods and volumes off it. Use this before you repair or remove the machine.
 
-Nodes leave one at a time, each only while every other copy of the data is whole. Where
-the volume can follow, the node is evicted, as kubectl drain does it. A volume that only
-this machine has is replaced by a new one elsewhere, and filled from the other nodes: this
-ends where kubectl drain waits for ever.
+Pods move one at a time, and only while all other replicas are in sync. If a pod's volume can be attached elsewhere, the pod is evicted, as with kubectl drain. A volume that is local to the machine is replaced by a new volume on another machine and rebuilt from the other nodes. In that case, kubectl drain alone would wait forever.
 
-The machine stays cordoned. Pods of others stay on it: kubectl drain.`,
+The machine stays cordoned. Other workloads are not moved: run kubectl drain for those.`,
 		Example: "  kubectl kv emptymachine worker-2",
 		Args:    cobra.ExactArgs(1),
 	}
-	all := cmd.Flags().Bool("all-clusters", false, "the nodes of all KVClusters, in all namespaces")
-	s.keep(cmd, "there is one machine only", func(k *keeping, args []string) error {
+	all := cmd.Flags().Bool("all-clusters", false, "move the pods of all KVClusters in all namespaces")
+	s.keep(cmd, "all nodes run on one machine", func(k *keeping, args []string) error {
 		if k.noWait {
-			return usageError{errors.New("--no-wait: nodes leave one after the other, which this command has to wait for")}
+			return usageError{errors.New("--no-wait is not supported: this command moves the nodes one at a time and must wait for each")}
 		}
 		clusters := []target.Keeper{k.Keeper}
 		if *all {
@@ -68,13 +64,13 @@ func (k *keeping) emptyMachine(clusters []target.Keeper, machine string) error {
 	if err := k.CloseMachine(k.cmd.Context(), machine); err != nil {
 		return err
 	}
-	k.say("machine %s takes no new pods any more", machine)
+	k.say("machine %s cordoned", machine)
 	for _, one := range each {
 		if err := one.leave(machine); err != nil {
 			return err
 		}
 	}
-	k.say("no node is left on machine %s, and every partition has all its copies. It stays cordoned; kubectl drain %[1]s moves what else runs there", machine)
+	k.say("no nodes remain on machine %s, and every partition is fully replicated. The machine stays cordoned; move its other pods with kubectl drain %[1]s", machine)
 	return nil
 }
 
@@ -110,14 +106,14 @@ func (k *keeping) leave(machine string) error {
 			return err
 		}
 		n := nodes[0]
-		k.say("%s: %s leaves, %d to go", k, n.Name, len(nodes))
+		k.say("%s: moving %s, %d to go", k, n.Name, len(nodes))
 		if n.Volume != nil && n.Volume.Machine == machine {
 			err = k.replaceVolume(o, n.Name)
 		} else {
 			err = k.evict(o, n.Name)
 		}
 		if err != nil {
-			return fmt.Errorf("%w; %s is cordoned, and the same command goes on from here", err, machine)
+			return fmt.Errorf("%w; %s is cordoned, run the same command to resume", err, machine)
 		}
 	}
 }
@@ -129,7 +125,7 @@ func (k *keeping) evict(o *target.Observation, node string) error {
 	}
 	life, asked := o.Node(node).Life, false
 	var refused error
-	err := k.wait(node+" moves all the same, others stay where they are", func(o *target.Observation) string {
+	err := k.wait(node+" is still being moved, but the remaining nodes are not", func(o *target.Observation) string {
 		if n := o.Node(node); n == nil || n.Life != life {
 			return unfilled(o)
 		}

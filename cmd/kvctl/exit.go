@@ -75,7 +75,7 @@ func clearer(err error) error {
 	if _, similar, found := strings.Cut(more, "Did you mean this?"); found {
 		return usageError{fmt.Errorf("%s: did you mean %s?", what, strings.Join(strings.Fields(similar), " or "))}
 	}
-	return usageError{fmt.Errorf("%s: %s --help lists all", what, strings.Trim(program, `"`))}
+	return usageError{fmt.Errorf("%s: see %s --help", what, strings.Trim(program, `"`))}
 }
 
 // markUsageErrors completes all commands from cmd down: wrong flags and arguments are

@@ -27,7 +27,7 @@ func TestWhoStopsACommandHearsWhatMatters(t *testing.T) {
 func TestAnUnknownCommandSaysWhatToDo(t *testing.T) {
 	for word, want := range map[string]string{
 		"staus": `unknown command "staus": did you mean start or stats or status?`,
-		"bogus": `unknown command "bogus": kvctl --help lists all`,
+		"bogus": `unknown command "bogus": see kvctl --help`,
 	} {
 		_, err := runKvctl(t, word)
 		require.EqualError(t, clearer(err), want)

@@ -23,10 +23,10 @@ import (
 func newExportCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "export FILE|-",
-		Short: "Write all keys into a dump.rdb for Redis or Valkey",
-		Long: `Write the keys of all databases and the function libraries into a dump.rdb for Redis or Valkey, as they are at one moment. Clients are served meanwhile. Users and CONFIG SET settings are only in backups.
+		Short: "Export all keys to a dump.rdb for Redis or Valkey",
+		Long: `Export a consistent snapshot of all databases and function libraries to a dump.rdb for Redis or Valkey. The cluster keeps serving clients. Users and CONFIG SET settings are included only in backups.
 
-Redis 7.0 and later and Valkey load the file when they start with it in their directory. If hashes have fields that expire, only Redis 7.4 and later do, and the command says so; --valkey then writes a file for Valkey 9 and later.`,
+Redis 7.0 or later and Valkey load the file from their data directory at startup. If any hash has fields with a TTL, only Redis 7.4 or later can load the file, and the command reports this. In that case, use --valkey to write a file for Valkey 9 or later.`,
 		Example: `  kvctl export dump.rdb
   kvctl export - | gzip >shop.rdb.gz`,
 		Args: cobra.ExactArgs(1),
@@ -34,7 +34,7 @@ Redis 7.0 and later and Valkey load the file when they start with it in their di
 			return nil, cobra.ShellCompDirectiveDefault
 		},
 	}
-	valkey := cmd.Flags().Bool("valkey", false, "write the format of Valkey 9, which Redis and earlier versions of Valkey cannot load")
+	valkey := cmd.Flags().Bool("valkey", false, "write the Valkey 9 format, which Redis and earlier Valkey versions cannot load")
 	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
 		if args[0] == "-" {
 			return s.export(cmd, t, cmd.OutOrStdout(), "", *valkey)
@@ -106,14 +106,14 @@ func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name
 		err = checkErr
 	}
 	if done(); err != nil {
-		return fmt.Errorf("copy the keys: %w", err)
+		return fmt.Errorf("export keys: %w", err)
 	}
 	if name != "" {
 		contents := keysAndLibraries(seen.keys.Load(), seen.libraries.Load())
-		fmt.Fprintf(cmd.OutOrStdout(), "%s has %s, %s.\n", name, contents, units.Bytes(uint64(seen.bytes.Load())))
+		fmt.Fprintf(cmd.OutOrStdout(), "Wrote %s: %s, %s.\n", name, contents, units.Bytes(uint64(seen.bytes.Load())))
 	}
 	if n := seen.timed.Load(); n > 0 && !valkey {
-		fmt.Fprintf(cmd.ErrOrStderr(), "Fields expire in %s hashes: only Redis 7.4 and later read the file. For Valkey 9, use --valkey.\n",
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s hashes have fields with a TTL, so only Redis 7.4 and later can load the file. For Valkey 9, use --valkey.\n",
 			units.Count(n))
 	}
 	fmt.Fprint(cmd.ErrOrStderr(), note)

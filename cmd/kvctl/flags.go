@@ -37,7 +37,7 @@ func (d *durationValue) Set(text string) error {
 		parsed, err = time.Duration(seconds*float64(time.Second)), nil
 	}
 	if err != nil {
-		return errors.New("want a time such as 30s, 5m or 1h; a number alone is seconds")
+		return errors.New("must be a duration such as 30s, 5m or 1h; a plain number is in seconds")
 	}
 	*d = durationValue(parsed)
 	return nil
@@ -69,7 +69,7 @@ type choice struct {
 // Set implements pflag.Value.
 func (c *choice) Set(text string) error {
 	if !slices.Contains(c.of, text) {
-		return fmt.Errorf("want %s", strings.Join(c.of, ", "))
+		return fmt.Errorf("must be one of %s", strings.Join(c.of, ", "))
 	}
 	c.value = text
 	return nil
@@ -83,7 +83,7 @@ func (c *choice) Type() string { return "string" }
 
 // wantedOf says in words what flags of the library's own types take.
 var wantedOf = map[string]string{
-	"int": "a whole number", "int64": "a whole number", "uint64": "a whole number, 0 or more",
+	"int": "an integer", "int64": "an integer", "uint64": "a non-negative integer",
 	"float64": "a number", "bool": "true or false",
 }
 
@@ -92,7 +92,7 @@ func explainFlag(cmd *cobra.Command, err error) error {
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		name, value := invalid.GetFlag().Name, invalid.GetValue()
 		if wanted := wantedOf[invalid.GetFlag().Value.Type()]; wanted != "" {
-			return fmt.Errorf("--%s %q: want %s", name, value, wanted)
+			return fmt.Errorf("--%s %q: must be %s", name, value, wanted)
 		}
 		return fmt.Errorf("--%s %q: %w", name, value, invalid.Unwrap())
 	}
@@ -108,9 +108,9 @@ func explainFlag(cmd *cobra.Command, err error) error {
 		return fmt.Errorf("unknown flag %s: did you mean --%s?", typed, similar)
 	}
 	if _, arguments, _ := strings.Cut(cmd.Use, " "); arguments != "" && !strings.HasPrefix(arguments, "--") {
-		return fmt.Errorf("unknown flag %s; if it is a value, write -- before it", typed)
+		return fmt.Errorf("unknown flag %s; if it is a value, put -- before it", typed)
 	}
-	return fmt.Errorf("unknown flag %s; %s --help lists all", typed, cmd.CommandPath())
+	return fmt.Errorf("unknown flag %s; see %s --help", typed, cmd.CommandPath())
 }
 
 // similarFlag returns the flag that was probably meant; "" if none is near. The library

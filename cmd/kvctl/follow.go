@@ -20,7 +20,7 @@ import (
 const followEvery = 200 * time.Millisecond
 
 // errStoppedFollowing is what Ctrl-C leaves behind.
-var errStoppedFollowing = errors.New("stopped following: the change was accepted and goes on; the command status shows how far it is")
+var errStoppedFollowing = errors.New("stopped waiting, but the change was accepted and continues; check its progress with the status command")
 
 // follow prints what moves, and what it waits for, until all is as wanted.
 func follow(ctx context.Context, t target.Target, before *target.Observation, w io.Writer) error {
@@ -43,7 +43,7 @@ func follow(ctx context.Context, t target.Target, before *target.Observation, w 
 		if o.Ready() {
 			s := o.Summarize()
 			fmt.Fprintf(w, "[Coordinator] Rebalance complete: %s, %s of %s, after %s\n", units.Plural(len(s.Nodes), "node"),
-				units.Plural(s.ReplicationFactor, "copy"), units.Plural(s.Keys, "key"), units.Duration(time.Since(began)))
+				units.Plural(s.ReplicationFactor, "replica"), units.Plural(s.Keys, "key"), units.Duration(time.Since(began)))
 			return nil
 		}
 		key, line := underWay(o)

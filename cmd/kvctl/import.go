@@ -48,15 +48,15 @@ var unknownType = regexp.MustCompile(`^type-\d+$`)
 func newImportCommand(s *session) *cobra.Command {
 	f := new(importFlags)
 	cmd := &cobra.Command{
-		Use:   "import FILE|FOLDER|-|redis://HOST:PORT",
-		Short: "Bring in the keys of a Redis or Valkey server",
-		Long: `Import the keys and function libraries of a Redis or Valkey server from its dump.rdb, or from its append-only file or the directory of that. A text file with one command per line works too. Files may be compressed with gzip, zstd or bzip2.
+		Use:   "import FILE|DIR|-|redis://HOST:PORT",
+		Short: "Import data from Redis or Valkey",
+		Long: `Import keys and function libraries from Redis or Valkey. The source can be a dump.rdb, an append-only file or its directory, or a text file with one command per line. Files may be compressed with gzip, zstd or bzip2.
 
-From a running server, redis://HOST:PORT, it copies a snapshot. If the server is a node of a Redis Cluster, it copies all primaries. With --follow it keeps copying changes, as a replica does, until Ctrl-C. With --cutover it then pauses writes there, compares keys, and says when to switch the clients.
+If the source is a running server (redis://HOST:PORT), the command copies a snapshot. For a Redis Cluster node, it copies all primaries. With --follow, it then replicates changes until you press Ctrl-C. With --cutover, it catches up, pauses writes on the source, compares keys, and tells you when to switch your clients.
 
-Everything arrives, or the command names what did not and fails. It reads the whole source first. If something does not fit, such as a module's data, it writes nothing and says which flag leaves it out. Databases 0 to 15 keep their numbers.
+Either everything is imported, or the command lists what was not and fails. It checks the whole source first. If the source has unsupported data, such as module types, it writes nothing and names the flag that skips that data. Databases 0 to 15 keep their numbers.
 
-Keys that the cluster has already stay as they are, unless you add --replace. If the command is interrupted, run it again.`,
+Existing keys in the cluster are kept unless you pass --replace. If the command is interrupted, run it again.`,
 		Example: `  kvctl import dump.rdb --dry-run
   kvctl import dump.rdb --db 1=shop: --skip-types module
   kvctl import /var/lib/redis/appendonlydir
@@ -71,18 +71,18 @@ Keys that the cluster has already stay as they are, unless you add --replace. If
 		RunE:    func(cmd *cobra.Command, args []string) error { return f.run(cmd, s, args[0]) },
 	}
 	flags := cmd.Flags()
-	flags.BoolVar(&f.dryRun, "dry-run", false, "only tell what is there and what does not fit")
-	flags.BoolVar(&f.replace, "replace", false, "write over keys that the cluster has already")
-	flags.StringArrayVar(&f.prefixes, "db", nil, "put the keys of a database into number 0, with this before their names, such as 1=shop: (or 1= for nothing)")
-	flags.IntSliceVar(&f.skipDBs, "skip-db", nil, "leave out these databases")
-	flags.StringSliceVar(&f.skipTypes, "skip-types", nil, "leave out what holds this: string, hash, list, set, zset, stream, module, array, function")
-	flags.BoolVar(&f.rules.SkipLong, "skip-long", false, "leave out keys with strings of more than 64 MiB")
-	flags.BoolVar(&f.follow, "follow", false, "of a server: go on with what changes there")
-	flags.BoolVar(&f.cutOver, "cutover", false, "of a server: follow it, and when nothing is left to copy, stop its writes and say so")
-	durationVar(flags, &f.hold, "hold", 30*time.Second, "how long --cutover stops the writes there")
-	flags.BoolVar(&f.scan, "scan", false, "of a server that lets nobody follow it: read key by key, which is no exact copy")
-	flags.BoolVar(&f.onlyNode, "only-node", false, "of a Redis Cluster: import only this node's slots")
-	flags.StringVar(&f.authorities, "cacert", "", "file with certificates to trust, for rediss://HOST:PORT")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "only report what the source contains and what is unsupported")
+	flags.BoolVar(&f.replace, "replace", false, "overwrite keys that already exist in the cluster")
+	flags.StringArrayVar(&f.prefixes, "db", nil, "import a database into database 0 with a key prefix, such as 1=shop: (or 1= for no prefix)")
+	flags.IntSliceVar(&f.skipDBs, "skip-db", nil, "skip these databases")
+	flags.StringSliceVar(&f.skipTypes, "skip-types", nil, "skip these types: string, hash, list, set, zset, stream, module, array, function")
+	flags.BoolVar(&f.rules.SkipLong, "skip-long", false, "skip keys that contain a string larger than 64 MiB")
+	flags.BoolVar(&f.follow, "follow", false, "from a server: keep replicating changes after the snapshot")
+	flags.BoolVar(&f.cutOver, "cutover", false, "from a server: replicate until caught up, then pause its writes so that you can switch clients")
+	durationVar(flags, &f.hold, "hold", 30*time.Second, "how long --cutover pauses writes on the source")
+	flags.BoolVar(&f.scan, "scan", false, "from a server that does not allow replication: read key by key, which is not a consistent snapshot")
+	flags.BoolVar(&f.onlyNode, "only-node", false, "from a Redis Cluster: import only this node's slots")
+	flags.StringVar(&f.authorities, "cacert", "", "file with the CA certificates to trust for rediss://HOST:PORT")
 	cmd.MarkFlagsMutuallyExclusive("scan", "follow")
 	cmd.MarkFlagsMutuallyExclusive("scan", "cutover")
 	return cmd
@@ -95,7 +95,7 @@ func (f *importFlags) parse() error {
 		var db int
 		number, prefix, found := strings.Cut(text, "=")
 		if _, err := fmt.Sscanf(number+";", "%d;", &db); err != nil || !found || db < 0 {
-			return usageError{fmt.Errorf("--db %q: want the number of a database and a prefix, such as 1=shop", text)}
+			return usageError{fmt.Errorf("--db %q: must be a database number and a prefix, such as 1=shop", text)}
 		}
 		f.rules.Prefixes[db] = prefix
 	}
@@ -104,12 +104,12 @@ func (f *importFlags) parse() error {
 	}
 	for _, name := range f.skipTypes {
 		if !slices.Contains(typesToSkip, name) && !unknownType.MatchString(name) {
-			return usageError{fmt.Errorf("--skip-types %q: want %s", name, strings.Join(typesToSkip, ", "))}
+			return usageError{fmt.Errorf("--skip-types %q: must be one of %s", name, strings.Join(typesToSkip, ", "))}
 		}
 		f.rules.SkipTypes[name] = true
 	}
 	if f.cutOver && f.hold < time.Millisecond {
-		return usageError{errors.New("--hold: want the time that you need to switch the clients, such as 30s")}
+		return usageError{errors.New("--hold: must be a positive duration, long enough to switch your clients, such as 30s")}
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func (f *importFlags) parse() error {
 func (f *importFlags) run(cmd *cobra.Command, s *session, from string) error {
 	err := f.open(cmd, s, from)
 	if cmd.Context().Err() != nil {
-		return errors.New("stopped: run it again to go on")
+		return errors.New("interrupted: run the command again to resume")
 	}
 	return err
 }
@@ -127,7 +127,7 @@ func (f *importFlags) open(cmd *cobra.Command, s *session, from string) error {
 		return f.runServer(cmd, s, from)
 	}
 	if f.follow || f.cutOver || f.scan || f.onlyNode {
-		return usageError{errors.New("--follow, --cutover, --scan and --only-node are for servers: redis://HOST:PORT")}
+		return usageError{errors.New("--follow, --cutover, --scan and --only-node require a server as the source: redis://HOST:PORT")}
 	}
 	var size received
 	done := showProgress(cmd.ErrOrStderr(), func() string { return "reading " + from + ": " + units.Bytes(uint64(size.Load())) })
@@ -168,7 +168,7 @@ func (f *importFlags) transfer(cmd *cobra.Command, s *session, from string, sour
 // check tells what a source has. It is an error if something does not fit.
 func (f *importFlags) check(cmd *cobra.Command, from string, source redisimport.Source) (*redisimport.Findings, error) {
 	out := forPeople(cmd.OutOrStdout())
-	done := showProgress(cmd.ErrOrStderr(), byteProgress("looking through "+from, source))
+	done := showProgress(cmd.ErrOrStderr(), byteProgress("checking "+from, source))
 	found, err := redisimport.Check(cmd.Context(), source, &f.rules)
 	done()
 	if errors.Is(err, rdb.ErrUnknownType) {
@@ -179,11 +179,11 @@ func (f *importFlags) check(cmd *cobra.Command, from string, source redisimport.
 	}
 	tellFindings(out, source, found)
 	if misfits := found.Misfits(); len(misfits) > 0 {
-		fmt.Fprintf(out, "\nThis does not fit:\n")
+		fmt.Fprintf(out, "\nCannot be imported:\n")
 		for _, m := range misfits {
 			fmt.Fprintf(out, "  %s.\n", m)
 		}
-		return nil, errors.New("nothing was written, because something does not fit")
+		return nil, errors.New("nothing was written, because some data cannot be imported")
 	}
 	return found, nil
 }
@@ -195,7 +195,7 @@ func (s *session) mayNumber(ctx context.Context, found *redisimport.Findings) er
 	}
 	for _, database := range []string{"1", "0"} { // the shell keeps the connection
 		if _, err := s.sendRedis(ctx, s.open, "", redisTimeout, []string{"SELECT", database}); err != nil {
-			return fmt.Errorf("there are keys in databases other than 0, and the cluster says: %w. Upgrade all nodes, or put the keys into database 0 with --db", err)
+			return fmt.Errorf("the source has keys in databases other than 0, which the cluster rejects: %w. Upgrade all nodes, or map the keys to database 0 with --db", err)
 		}
 	}
 	return nil
@@ -223,25 +223,25 @@ func tellFindings(out io.Writer, source redisimport.Source, f *redisimport.Findi
 		t.add(name, units.Count(f.Types[name]))
 	}
 	_ = t.print(out, columnsOf(out)) // what follows fails as well
-	fmt.Fprintf(out, "%s, %s, can be taken over", units.Plural(f.Taken, "key"), units.Bytes(uint64(f.Bytes)))
+	fmt.Fprintf(out, "%s, %s, can be imported", units.Plural(f.Taken, "key"), units.Bytes(uint64(f.Bytes)))
 	if f.Libraries > 0 {
 		fmt.Fprintf(out, ", and %s", countLibraries(f.Libraries))
 	}
 	if f.Expired > 0 {
-		fmt.Fprintf(out, "; %s expired already", units.Count(f.Expired))
+		fmt.Fprintf(out, "; %s already expired", units.Count(f.Expired))
 	}
 	if f.Skipped > 0 {
-		fmt.Fprintf(out, "; %s left out, as you wish", units.Count(f.Skipped))
+		fmt.Fprintf(out, "; %s skipped as requested", units.Count(f.Skipped))
 	}
 	fmt.Fprintln(out, ".")
 	for _, remark := range source.Remarks() {
 		fmt.Fprintln(out, remark)
 	}
 	if f.Empty.Count > 0 {
-		fmt.Fprintf(out, "Empty, and left out as Redis does: %s.\n", &f.Empty)
+		fmt.Fprintf(out, "Skipped because they are empty, as in Redis: %s.\n", &f.Empty)
 	}
 	if f.Unreadable.Count > 0 {
-		fmt.Fprintf(out, "Damaged, and cannot be imported: %s.\n", &f.Unreadable)
+		fmt.Fprintf(out, "Corrupt and cannot be imported: %s.\n", &f.Unreadable)
 	}
 }
 
@@ -254,13 +254,13 @@ func countLibraries(n int64) string {
 
 func tellLoaded(out io.Writer, l *redisimport.Loader, took time.Duration) {
 	written, kept, refused := l.Written.Load(), l.Kept.Load(), l.Refused()
-	fmt.Fprintf(out, "%s written in %s (%s a second).\n", units.Plural(written, "key"), units.Duration(took),
+	fmt.Fprintf(out, "%s written in %s (%s per second).\n", units.Plural(written, "key"), units.Duration(took),
 		units.Count(int64(float64(written+kept)/max(took.Seconds(), 0.001))))
 	if n := len(l.Libraries()); n > 0 {
 		fmt.Fprintf(out, "%s loaded.\n", countLibraries(int64(n)))
 	}
 	if names := l.KeptKeys(); kept > 0 {
-		fmt.Fprintf(out, "%s the cluster already had stay as they were: --replace writes over them.\n", units.Plural(kept, "key"))
+		fmt.Fprintf(out, "%s already existed and kept the old value: use --replace to overwrite.\n", units.Plural(kept, "key"))
 		fmt.Fprintf(out, "Kept %s.\n", &names)
 	}
 	if refused.Count > 0 {

@@ -55,7 +55,7 @@ func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) err
 	}
 	var size received
 	done := showProgress(cmd.ErrOrStderr(), func() string {
-		return "receiving the keys of " + origin.String() + ": " + units.Bytes(uint64(size.Load()))
+		return "receiving keys from " + origin.String() + ": " + units.Bytes(uint64(size.Load()))
 	})
 	if f.dryRun || !f.follow && !f.cutOver {
 		source, err := redisimport.Download(ctx, origin, &size)
@@ -78,7 +78,7 @@ func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) err
 	}
 	defer follower.Close()
 	if source == nil {
-		fmt.Fprintf(cmd.OutOrStdout(), "Going on where the last run ended.\n")
+		fmt.Fprintf(cmd.OutOrStdout(), "Resuming from the previous run.\n")
 	} else if err := cmp.Or(f.loadSnapshot(cmd, s, origin.String(), loader, source), source.Close()); err != nil {
 		return err
 	}
@@ -105,7 +105,7 @@ func (f *importFlags) switchClients(cmd *cobra.Command, from string, follower *r
 	began := time.Now()
 	compared, err := follower.CutOver(cmd.Context(), f.hold, options)
 	if err != nil {
-		return fmt.Errorf("%w. Do not switch the clients: %s takes writes again, nothing is lost", err, from)
+		return fmt.Errorf("%w. Do not switch your clients: %s accepts writes again, and no data was lost", err, from)
 	}
 	left := max(f.hold-time.Since(began), 0)
 	if left > time.Second {
@@ -115,9 +115,9 @@ func (f *importFlags) switchClients(cmd *cobra.Command, from string, follower *r
 		from = "the Redis Cluster of " + from
 	}
 	out := cmd.OutOrStdout()
-	fmt.Fprintf(out, "Switch your clients now: %s takes no writes for another %s.\nAll is copied; %s compared, all equal.\n",
+	fmt.Fprintf(out, "Switch your clients now: writes to %s are paused for another %s.\nAll data is copied; %s compared, all equal.\n",
 		from, units.Duration(left), units.Plural(int64(compared), "key"))
-	fmt.Fprintf(out, "To refuse writes for good, send CONFIG SET min-replicas-to-write 1000 to %s.\n",
+	fmt.Fprintf(out, "To reject writes permanently, send CONFIG SET min-replicas-to-write 1000 to %s.\n",
 		strings.Join(follower.Servers(), ", "))
 	return nil
 }
@@ -139,7 +139,7 @@ func (f *importFlags) mayBegin(cmd *cobra.Command, s *session, from string) erro
 		}
 	}
 	if size > 0 {
-		return fmt.Errorf("the cluster has %d keys already, and those that %s has, too, would be replaced: add --replace if you want that", size, from)
+		return fmt.Errorf("the cluster already has %d keys, and any that also exist on %s would be overwritten: pass --replace to confirm", size, from)
 	}
 	return nil
 }
@@ -147,7 +147,7 @@ func (f *importFlags) mayBegin(cmd *cobra.Command, s *session, from string) erro
 // keepUp copies what changes, until the command is stopped or, for a cut-over, there is hardly anything left.
 func (f *importFlags) keepUp(cmd *cobra.Command, from string, follower *redisimport.Follower) error {
 	ctx, out := cmd.Context(), cmd.OutOrStdout()
-	fmt.Fprintf(out, "Following %s. Ctrl-C ends it, and the same command goes on there.\n", from)
+	fmt.Fprintf(out, "Following %s. Press Ctrl-C to stop; run the same command to resume.\n", from)
 	var behind, copied atomic.Int64
 	status := func() string {
 		return fmt.Sprintf("%s behind, %s copied", units.Duration(time.Duration(behind.Load())), units.Plural(copied.Load(), "change"))
@@ -158,7 +158,7 @@ func (f *importFlags) keepUp(cmd *cobra.Command, from string, follower *redisimp
 		lag, keys, err := follower.Copy(ctx)
 		switch {
 		case ctx.Err() != nil:
-			return errors.New("stopped: run it again to go on")
+			return errors.New("interrupted: run the command again to resume")
 		case err != nil:
 			return err
 		case f.cutOver && (lag < nearEnough || round >= catchUpRounds && lag < f.hold/3):

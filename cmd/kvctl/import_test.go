@@ -22,18 +22,18 @@ func TestAnImportTellsWhatIsWrongBeforeItLooksForACluster(t *testing.T) {
 		code int
 		want string
 	}{
-		{[]string{module}, exitFailed, "something does not fit"},
+		{[]string{module}, exitFailed, "some data cannot be imported"},
 		{[]string{damaged, "--dry-run"}, exitFailed, errReported.Error()},
-		{[]string{fileOfRedis, "--db", "one=x"}, exitUsage, "want the number of a database and a prefix"},
-		{[]string{fileOfRedis, "--skip-types", "streams"}, exitUsage, "want string, hash"},
-		{[]string{fileOfRedis, "--follow"}, exitUsage, "are for servers: redis://HOST:PORT"},
-		{[]string{"redis://"}, exitUsage, "want redis://HOST:PORT"},
-		{[]string{"redis://h:1/3"}, exitUsage, "want redis://HOST:PORT"},
-		{[]string{"redis://h:1", "--cacert", fileOfRedis}, exitUsage, "write rediss:// instead"},
+		{[]string{fileOfRedis, "--db", "one=x"}, exitUsage, "must be a database number and a prefix"},
+		{[]string{fileOfRedis, "--skip-types", "streams"}, exitUsage, "must be one of string, hash"},
+		{[]string{fileOfRedis, "--follow"}, exitUsage, "require a server as the source: redis://HOST:PORT"},
+		{[]string{"redis://"}, exitUsage, "expected redis://HOST:PORT"},
+		{[]string{"redis://h:1/3"}, exitUsage, "expected redis://HOST:PORT"},
+		{[]string{"redis://h:1", "--cacert", fileOfRedis}, exitUsage, "use rediss:// instead"},
 		{[]string{"redis://127.0.0.1:1"}, exitFailed, "connection refused"},
-		{[]string{empty}, exitFailed, "no file of Redis or Valkey"},
-		{[]string{dir}, exitFailed, "want the folder of an append-only file"},
-		{[]string{fileOfRedis, "--db", "3=", "--skip-types", "stream,function"}, exitUnreachable, "no cluster runs on"},
+		{[]string{empty}, exitFailed, "not a Redis or Valkey file"},
+		{[]string{dir}, exitFailed, "specify the directory of one append-only file"},
+		{[]string{fileOfRedis, "--db", "3=", "--skip-types", "stream,function"}, exitUnreachable, "no cluster is running in"},
 	} {
 		_, err := runKvctl(t, append([]string{"--dir", filepath.Join(dir, "none"), "import"}, test.args...)...)
 		require.ErrorContains(t, err, test.want, "%v", test.args)
@@ -41,5 +41,5 @@ func TestAnImportTellsWhatIsWrongBeforeItLooksForACluster(t *testing.T) {
 	}
 	out, err := runKvctl(t, "import", fileOfRedis, "--dry-run", "--db", "3=", "--skip-types", "stream,function")
 	require.NoError(t, err)
-	require.Contains(t, out, "24 keys, 45.2 KiB, can be taken over; 2 left out, as you wish.")
+	require.Contains(t, out, "24 keys, 45.2 KiB, can be imported; 2 skipped as requested.")
 }

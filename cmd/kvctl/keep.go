@@ -21,11 +21,11 @@ func newKeepCommands(s *session) []*cobra.Command {
 // keep completes a command for a target.Keeper. On a cluster of this machine it refuses,
 // and says what to do instead.
 func (s *session) keep(cmd *cobra.Command, instead string, run func(*keeping, []string) error) *cobra.Command {
-	noWait := cmd.Flags().Bool("no-wait", false, "return when it is asked for, before it is done")
+	noWait := cmd.Flags().Bool("no-wait", false, "return once the request is accepted, without waiting for completion")
 	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
 		k, ok := t.(target.Keeper)
 		if !ok {
-			return fmt.Errorf("%w: %s is for KVClusters in Kubernetes; for %s, %s", target.ErrRefused, cmd.Name(), t, strings.ReplaceAll(instead, "PROGRAM ", s.program(cmd)))
+			return fmt.Errorf("%w: %s works only in Kubernetes; for %s, %s", target.ErrRefused, cmd.Name(), t, strings.ReplaceAll(instead, "PROGRAM ", s.program(cmd)))
 		}
 		return run(&keeping{Keeper: k, cmd: cmd, out: forPeople(cmd.OutOrStdout()), program: s.program(cmd), noWait: *noWait}, args)
 	})
@@ -66,7 +66,7 @@ func (k *keeping) look() (*target.Observation, error) {
 
 // wait awaits what was asked for; see waiting.
 func (k *keeping) wait(goesOn string, left func(*target.Observation) string) error {
-	a := waiting{target: k.Keeper, out: k.out, goesOn: goesOn + "; " + k.program + "status shows how far it is"}
+	a := waiting{target: k.Keeper, out: k.out, goesOn: goesOn + "; " + k.program + "status shows the progress"}
 	_, err := a.until(k.cmd.Context(), left)
 	return err
 }
@@ -74,13 +74,10 @@ func (k *keeping) wait(goesOn string, left func(*target.Observation) string) err
 func newReplaceVolumeCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "replacevolume NODE",
-		Short: "Give a node a new, empty volume, and fill it from the others",
-		Long: `Give a node a new, empty volume, and fill it from the others: for a volume that is
-damaged, full of errors, or on a machine that goes.
+		Short: "Replace a node's volume and rebuild it from other replicas",
+		Long: `Give a node a new, empty volume and rebuild its data from the other nodes. Use this when a volume is corrupt, reports I/O errors, or is on a machine that is being removed.
 
-The old volume is deleted by the operator, and only when it has proof that every
-partition has all its other copies in order. While another copy is missing, the command
-refuses and changes nothing.`,
+The operator deletes the old volume only after confirming that all other replicas of every partition are in sync. If another replica is missing, the command fails and changes nothing.`,
 		Example:           "  kubectl kv replacevolume demo-1",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: only(s.nodeNames),
@@ -103,18 +100,18 @@ func (k *keeping) replaceVolume(o *target.Observation, node string) error {
 	if err := k.ReplaceVolume(k.cmd.Context(), node); err != nil {
 		return err
 	}
-	k.say("%s gets a new volume. The old one is deleted when the operator has proof that all other copies are whole", node)
+	k.say("Replacing the volume of %s. The operator deletes the old volume after confirming that all other replicas are in sync", node)
 	if k.noWait {
 		return nil
 	}
 	kept := false
-	err := k.wait(node+" gets its new volume all the same", func(o *target.Observation) string {
+	err := k.wait(node+" still gets a new volume", func(o *target.Observation) string {
 		n := o.Node(node)
 		switch {
 		case n == nil || n.Life == life:
-			return "the old volume is still there" + answer(o, began)
+			return "waiting for the old volume to be deleted" + answer(o, began)
 		case !n.Up():
-			return fmt.Sprintf("%s starts: %v", node, n.Err)
+			return fmt.Sprintf("%s is starting: %v", node, n.Err)
 		case was != "" && n.Status.Node == was:
 			kept = true
 			return ""
@@ -125,9 +122,9 @@ func (k *keeping) replaceVolume(o *target.Observation, node string) error {
 	case err != nil:
 		return err
 	case kept:
-		return fmt.Errorf("%s came back with its old volume: somebody replaced its pod in the same moment; ask again", node)
+		return fmt.Errorf("%s restarted with its old volume because its pod was replaced at the same time; run the command again", node)
 	}
-	k.say("%s is filled: every partition has all its copies again, after %s", node, units.Duration(time.Since(began)))
+	k.say("%s rebuilt: every partition is fully replicated again after %s", node, units.Duration(time.Since(began)))
 	return nil
 }
 
@@ -137,7 +134,7 @@ func (k *keeping) spareVolume(o *target.Observation, node string) error {
 		return err
 	}
 	if o.Beside(node) == 0 {
-		return k.refuse("%s has the only copy of some partitions; ask for more copies first: %ssetcopies 3", node, k.program)
+		return k.refuse("%s has the only replica of some partitions; raise the replication factor first: %ssetcopies 3", node, k.program)
 	}
 	return nil
 }
@@ -149,13 +146,13 @@ func (k *keeping) spare(o *target.Observation, node string) error {
 		for i := range o.Nodes {
 			names = append(names, o.Nodes[i].Name)
 		}
-		return k.refuse("there is no node %s in %s: there are %s", node, o.Name, strings.Join(names, ", "))
+		return k.refuse("node %s not found in %s; its nodes are %s", node, o.Name, strings.Join(names, ", "))
 	}
 	if o.Stopped {
-		return k.refuse("%s is stopped, and only nodes that run can fill a new volume: %sstart", o.Name, k.program)
+		return k.refuse("%s is stopped, and rebuilding a volume requires running nodes: %sstart", o.Name, k.program)
 	}
 	if lacking := o.Lacking(node); lacking != "" {
-		return k.refuse("%s is needed, since %s; see %sdoctor", node, lacking, k.program)
+		return k.refuse("%s is still needed because %s; see %sdoctor", node, lacking, k.program)
 	}
 	return nil
 }
@@ -169,7 +166,7 @@ func unfilled(o *target.Observation) string {
 	case lacking != "":
 		return lacking
 	case !o.Ready():
-		return "not all is as wanted yet" + reason(o)
+		return "the cluster has not reached its desired state yet" + reason(o)
 	}
 	return ""
 }
@@ -193,41 +190,40 @@ func answer(o *target.Observation, then time.Time) string {
 	if why := reason(o); why != "" || time.Since(then) < silence {
 		return why
 	}
-	return ": the operator says nothing about it, and may be older than this program: upgrade it"
+	return ": the operator has not responded and may be older than this kvctl: upgrade the operator"
 }
 
 func newStopCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "stop",
 		Short: "Stop all nodes and keep the data",
-		Long: `Stop all nodes and keep the data: their volumes and the record of the cluster stay.
-Clients cannot connect until kubectl kv start. It sets spec.stopped.`,
-		Args: cobra.NoArgs,
+		Long:  `Stop all nodes by setting spec.stopped. The volumes and the cluster record are kept. Clients cannot connect until you run kubectl kv start.`,
+		Args:  cobra.NoArgs,
 	}
-	return s.keep(cmd, "end its kvctl local or kvctl coordinate with Ctrl-C: its data stays", func(k *keeping, _ []string) error {
+	return s.keep(cmd, "stop its kvctl local or kvctl coordinate with Ctrl-C, which keeps the data", func(k *keeping, _ []string) error {
 		o, err := k.look()
 		if err != nil {
 			return err
 		}
 		if lacking := o.Lacking(""); !o.Stopped && lacking != "" && o.Progress.MovesDone == o.Progress.MovesTotal {
-			return k.refuse("only nodes that run can make missing copies, and %s; see %sdoctor", lacking, k.program)
+			return k.refuse("stopped nodes cannot rebuild missing replicas, and %s; see %sdoctor", lacking, k.program)
 		}
 		began := time.Now()
 		if err := k.SetStopped(k.cmd.Context(), true); err != nil {
 			return err
 		}
-		k.say("%s stops. Its data stays on the volumes", k)
+		k.say("Stopping %s. Its data is kept on the volumes", k)
 		if k.noWait {
 			return nil
 		}
-		err = k.wait("the nodes stop all the same", func(o *target.Observation) string {
+		err = k.wait("the nodes are still being stopped", func(o *target.Observation) string {
 			if pods := running(o); len(pods) > 0 {
-				return "still there: " + strings.Join(pods, ", ") + answer(o, began)
+				return "waiting for pods to stop: " + strings.Join(pods, ", ") + answer(o, began)
 			}
 			return ""
 		})
 		if err == nil {
-			k.say("%s is stopped: no node runs, all data is on the volumes. To start it again: %sstart", k, k.program)
+			k.say("%s is stopped, and all data is kept on the volumes. To start it again: %sstart", k, k.program)
 		}
 		return err
 	})
@@ -246,10 +242,10 @@ func running(o *target.Observation) (names []string) {
 func newStartCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "start",
-		Short: "Start the nodes of a stopped cluster again, with all their data",
+		Short: "Start a stopped cluster with its existing data",
 		Args:  cobra.NoArgs,
 	}
-	return s.keep(cmd, "run kvctl local or kvctl coordinate on its folder again", func(k *keeping, _ []string) error {
+	return s.keep(cmd, "run kvctl local or kvctl coordinate on its directory again", func(k *keeping, _ []string) error {
 		if _, err := k.look(); err != nil {
 			return err
 		}
@@ -257,20 +253,20 @@ func newStartCommand(s *session) *cobra.Command {
 		if err := k.SetStopped(k.cmd.Context(), false); err != nil {
 			return err
 		}
-		k.say("%s starts with the data on its volumes", k)
+		k.say("Starting %s with the data on its volumes", k)
 		if k.noWait {
 			return nil
 		}
-		err := k.wait("the nodes start all the same", func(o *target.Observation) string {
+		err := k.wait("the nodes are still being started", func(o *target.Observation) string {
 			for i := range o.Nodes {
 				if n := &o.Nodes[i]; !n.Up() {
-					return fmt.Sprintf("%s does not answer yet: %v", n.Name, n.Err)
+					return fmt.Sprintf("%s is not responding yet: %v", n.Name, n.Err)
 				}
 			}
 			return unfilled(o)
 		})
 		if err == nil {
-			k.say("%s runs again with all its data, after %s", k, units.Duration(time.Since(began)))
+			k.say("%s is running again with all its data, after %s", k, units.Duration(time.Since(began)))
 		}
 		return err
 	})

@@ -21,33 +21,33 @@ func TestVolumesAndMachinesAreGivenUpOnlyWhileAllElseIsWhole(t *testing.T) {
 		wishes []string // none if it is refused
 		says   string   // in the output, or in the error
 	}{
-		"a volume":                {args: "replacevolume n2", wishes: []string{"replace n2"}, says: "n2 is filled: every partition has all its copies again"},
-		"a volume, unawaited":     {args: "replacevolume n2 --no-wait", wishes: []string{"replace n2"}, says: "n2 gets a new volume"},
-		"of a node that is down":  {args: "replacevolume n2 --no-wait", harm: down("n2"), wishes: []string{"replace n2"}, says: "n2 gets a new volume"},
-		"another copy is missing": {args: "replacevolume n2", harm: down("n3"), says: "the copy on n3 is missing, since that node is down: dial tcp n3:7000: connect: connection refused; see kubectl kv doctor"},
-		"there is no other copy":  {args: "replacevolume n2", copies: 1, says: "n2 has the only copy of some partitions; ask for more copies first: kubectl kv setcopies 3"},
-		"no such node":            {args: "replacevolume n9", says: "there is no node n9 in the test cluster: there are n1, n2, n3, n4"},
+		"a volume":                {args: "replacevolume n2", wishes: []string{"replace n2"}, says: "n2 rebuilt: every partition is fully replicated again"},
+		"a volume, unawaited":     {args: "replacevolume n2 --no-wait", wishes: []string{"replace n2"}, says: "Replacing the volume of n2"},
+		"of a node that is down":  {args: "replacevolume n2 --no-wait", harm: down("n2"), wishes: []string{"replace n2"}, says: "Replacing the volume of n2"},
+		"another copy is missing": {args: "replacevolume n2", harm: down("n3"), says: "the replica on n3 is missing because that node is down: dial tcp n3:7000: connect: connection refused; see kubectl kv doctor"},
+		"there is no other copy":  {args: "replacevolume n2", copies: 1, says: "n2 has the only replica of some partitions; raise the replication factor first: kubectl kv setcopies 3"},
+		"no such node":            {args: "replacevolume n9", says: "node n9 not found in the test cluster; its nodes are n1, n2, n3, n4"},
 		"the operator is away": {
 			args: "replacevolume n2", harm: func(o *target.Observation) { o.Stale, o.Remedy = "the operator is away", "look at it" },
 			says: "nothing was changed: the operator is away (look at it)",
 		},
-		"the cluster is stopped": {args: "replacevolume n2", harm: func(o *target.Observation) { o.Stopped = true }, says: "is stopped, and only nodes that run"},
+		"the cluster is stopped": {args: "replacevolume n2", harm: func(o *target.Observation) { o.Stopped = true }, says: "is stopped, and rebuilding a volume requires running nodes"},
 		"a machine": {
-			args: "emptymachine m1", wishes: []string{"close m1", "replace n1", "replace n4"}, says: "no node is left on machine m1",
+			args: "emptymachine m1", wishes: []string{"close m1", "replace n1", "replace n4"}, says: "no nodes remain on machine m1",
 		},
-		"a machine whose drain is stuck":             {args: "emptymachine m1", harm: down("n4"), wishes: []string{"close m1", "replace n4", "replace n1"}, says: "no node is left on machine m1"},
-		"a machine, and elsewhere a copy is missing": {args: "emptymachine m1", harm: down("n2"), says: "the copy on n2 is missing"},
+		"a machine whose drain is stuck":             {args: "emptymachine m1", harm: down("n4"), wishes: []string{"close m1", "replace n4", "replace n1"}, says: "no nodes remain on machine m1"},
+		"a machine, and elsewhere a copy is missing": {args: "emptymachine m1", harm: down("n2"), says: "the replica on n2 is missing"},
 		"a machine of volumes that can follow": {
 			args: "emptymachine m1", harm: func(o *target.Observation) {
 				for i := range o.Nodes {
 					o.Nodes[i].Volume.Machine = ""
 				}
 			},
-			wishes: []string{"close m1", "evict n1", "evict n4"}, says: "no node is left on machine m1",
+			wishes: []string{"close m1", "evict n1", "evict n4"}, says: "no nodes remain on machine m1",
 		},
-		"stop, with a copy missing": {args: "stop", harm: down("n3"), says: "only nodes that run can make missing copies, and"},
-		"stop":                      {args: "stop", wishes: []string{"stopped true"}, says: "no node runs, all data is on the volumes. To start it again: kubectl kv start"},
-		"start":                     {args: "start", wishes: []string{"stopped false"}, says: "runs again with all its data"},
+		"stop, with a copy missing": {args: "stop", harm: down("n3"), says: "stopped nodes cannot rebuild missing replicas, and"},
+		"stop":                      {args: "stop", wishes: []string{"stopped true"}, says: "is stopped, and all data is kept on the volumes. To start it again: kubectl kv start"},
+		"start":                     {args: "start", wishes: []string{"stopped false"}, says: "is running again with all its data"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			copies := test.copies
@@ -102,6 +102,6 @@ func TestAChangeThatNobodyCarriesOutIsRecordedAndNotAwaited(t *testing.T) {
 		if err != nil {
 			said.WriteString(err.Error())
 		}
-		require.Contains(t, said.String(), "has not answered for 2 minutes (look at deployment ringkv in namespace ringkv-system): the wish is recorded, and nothing happens")
+		require.Contains(t, said.String(), "has not answered for 2 minutes (look at deployment ringkv in namespace ringkv-system): the change is recorded, but will not be applied")
 	}
 }

@@ -61,9 +61,9 @@ func readValue(cmd *cobra.Command, args []string, file string) (string, error) {
 	dash := given && args[1] == "-" && (cmd.ArgsLenAtDash() < 0 || cmd.ArgsLenAtDash() == 2)
 	switch {
 	case given && file != "":
-		return "", usageError{errors.New("give either VALUE or --file, not both")}
+		return "", usageError{errors.New("specify either VALUE or --file, not both")}
 	case !given && file == "":
-		return "", usageError{errors.New("there is no value: give VALUE, --file FILE, or - for the standard input")}
+		return "", usageError{errors.New("missing value: specify VALUE, --file FILE, or - for standard input")}
 	case dash || file == "-":
 		return readInput(cmd)
 	case given:
@@ -81,7 +81,7 @@ func readValue(cmd *cobra.Command, args []string, file string) (string, error) {
 func readInput(cmd *cobra.Command) (string, error) {
 	in := cmd.InOrStdin()
 	if f, ok := in.(*os.File); ok && isTerminal(f) {
-		fmt.Fprintln(cmd.ErrOrStderr(), "type the value; Ctrl-D at the beginning of a line ends it")
+		fmt.Fprintln(cmd.ErrOrStderr(), "type the value, then press Ctrl-D at the start of a line")
 	}
 	type input struct {
 		text string
@@ -96,7 +96,7 @@ func readInput(cmd *cobra.Command) (string, error) {
 	case r := <-read:
 		return r.text, r.err
 	case <-cmd.Context().Done(): // nothing else ends the wait for a terminal
-		return "", errors.New("stopped: nothing was written")
+		return "", errors.New("interrupted: nothing was written")
 	}
 }
 
@@ -107,7 +107,7 @@ func readAll(in io.Reader) (string, error) {
 		return "", err
 	}
 	if len(b) > command.MaxValueBytes {
-		return "", fmt.Errorf("the value has more than %s, the most that a key can have", units.Bytes(command.MaxValueBytes))
+		return "", fmt.Errorf("the value exceeds the maximum size of %s", units.Bytes(command.MaxValueBytes))
 	}
 	return string(b), nil
 }
@@ -135,7 +135,7 @@ const mostShown = 4 << 10
 // forScreen is a value as get prints it: on a terminal only the beginning of a long one.
 func forScreen(w io.Writer, value []byte) string {
 	if len(value) > mostShown && isTerminal(w) {
-		return fmt.Sprintf("%s... (%s in all; --raw prints it)", printable(string(value[:mostShown])), units.Bytes(uint64(len(value))))
+		return fmt.Sprintf("%s... (%s in total; use --raw to print everything)", printable(string(value[:mostShown])), units.Bytes(uint64(len(value))))
 	}
 	return printable(string(value))
 }

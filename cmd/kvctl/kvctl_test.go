@@ -40,38 +40,38 @@ func TestBadInputGetsAClearError(t *testing.T) {
 	}{
 		{[]string{"nonsense"}, `unknown command "nonsense"`},
 		{[]string{"load"}, `required flag(s) "addresses" not set`},
-		{[]string{"load", "--addresses", "localhost"}, `address "localhost": want host:port`},
-		{[]string{"load", "--addresses", "h:1", "--read-fraction", "2"}, "read fraction 2: want 0 to 1"},
-		{[]string{"load", "--addresses", "h:1", "--keys", "many"}, `--keys "many": want a whole number`},
-		{[]string{"load", "--addresses", "h:1", "--duration", "soon"}, `--duration "soon": want a time such as 30s`},
-		{[]string{"plan", "--color", "green"}, `--color "green": want auto, always, never`},
+		{[]string{"load", "--addresses", "localhost"}, `address "localhost": must be host:port`},
+		{[]string{"load", "--addresses", "h:1", "--read-fraction", "2"}, "read fraction 2: must be 0 to 1"},
+		{[]string{"load", "--addresses", "h:1", "--keys", "many"}, `--keys "many": must be an integer`},
+		{[]string{"load", "--addresses", "h:1", "--duration", "soon"}, `--duration "soon": must be a duration such as 30s`},
+		{[]string{"plan", "--color", "green"}, `--color "green": must be one of auto, always, never`},
 		{[]string{"put", "k", "v", "--tll", "5"}, "unknown flag --tll: did you mean --ttl?"},
-		{[]string{"status", "-x"}, "unknown flag -x; kvctl status --help lists all"},
-		{[]string{"put", "k", "v", "--file", "f"}, "give either VALUE or --file"},
+		{[]string{"status", "-x"}, "unknown flag -x; see kvctl status --help"},
+		{[]string{"put", "k", "v", "--file", "f"}, "specify either VALUE or --file"},
 		{[]string{"put", "k", "--file", "/no/such/file"}, "/no/such/file"},
 		{[]string{"local", "--kvnode", "/no/such/kvnode"}, "/no/such/kvnode"},
-		{[]string{"local", "--nodes", "0"}, "at least one node"},
-		{[]string{"local", "--kvnode", "/bin/true", "--nodes", "2", "--replication-factor", "3"}, "replication factor 3 is more than the 2 nodes"},
-		{[]string{"local", "--kvnode", "/bin/true", "--partitions", "48"}, "48 partitions: want a power of two"},
+		{[]string{"local", "--nodes", "0"}, "--nodes 0: must be at least 1"},
+		{[]string{"local", "--kvnode", "/bin/true", "--nodes", "2", "--replication-factor", "3"}, "replication factor 3 exceeds the number of nodes (2)"},
+		{[]string{"local", "--kvnode", "/bin/true", "--partitions", "48"}, "48 partitions: must be a power of two"},
 		{[]string{"local", "--kvnode", "/bin/true", "--port", "99999"}, "port 99999"},
 		{[]string{"local", "--kvnode", "/bin/true", "extra"}, `unexpected argument "extra"; usage: kvctl local [flags]`},
 		{[]string{"addnode", "n4", "5003", "x"}, "wrong number of arguments: 3; usage: kvctl addnode [NAME"},
-		{[]string{"addnode", "n4", "many"}, "no cluster runs on " + dir},
-		{[]string{"addnode", "n4"}, "no cluster runs on " + dir},
-		{[]string{"put", "counter", "-5"}, "unknown flag -5; if it is a value, write -- before it"},
-		{[]string{"put", "--", "counter", "-5"}, "no cluster runs on " + dir},
-		{[]string{"put", "counter"}, "there is no value: give VALUE, --file FILE, or - for the standard input"},
+		{[]string{"addnode", "n4", "many"}, "no cluster is running in " + dir},
+		{[]string{"addnode", "n4"}, "no cluster is running in " + dir},
+		{[]string{"put", "counter", "-5"}, "unknown flag -5; if it is a value, put -- before it"},
+		{[]string{"put", "--", "counter", "-5"}, "no cluster is running in " + dir},
+		{[]string{"put", "counter"}, "missing value: specify VALUE, --file FILE, or - for standard input"},
 		{[]string{"get"}, "wrong number of arguments: 0; usage: kvctl get KEY [flags]"},
-		{[]string{"watch", "--resume", "x"}, "give either KEY or --prefix"},
-		{[]string{"watch", "k", "--resume", "!"}, `--resume "!": want a token`},
-		{[]string{"watch", "--prefix", "k", "--after-version", "1"}, "--after-version is for KEY"},
-		{[]string{"watch", "k"}, "no cluster runs on " + dir},
-		{[]string{"restore", "--from", "file:///b", "--to", "c", "--db", "3"}, "--db is for a FILE"},
-		{[]string{"get", "k", "--db", "16"}, `--db "16": want a database from 0 to 15`},
-		{[]string{"setreplica", "3"}, "no cluster runs on " + dir},
-		{[]string{"show"}, "no cluster runs on " + dir},
-		{[]string{"status", "-o", "wide"}, "no cluster runs on " + dir},
-		{[]string{"show", "-o", "xml"}, `--output "xml": want text, wide, json, yaml`},
+		{[]string{"watch", "--resume", "x"}, "specify either KEY or --prefix"},
+		{[]string{"watch", "k", "--resume", "!"}, `--resume "!": must be a token`},
+		{[]string{"watch", "--prefix", "k", "--after-version", "1"}, "--after-version requires KEY"},
+		{[]string{"watch", "k"}, "no cluster is running in " + dir},
+		{[]string{"restore", "--from", "file:///b", "--to", "c", "--db", "3"}, "--db applies only to a dump FILE"},
+		{[]string{"get", "k", "--db", "16"}, `--db "16": must be a database number from 0 to 15`},
+		{[]string{"setreplica", "3"}, "no cluster is running in " + dir},
+		{[]string{"show"}, "no cluster is running in " + dir},
+		{[]string{"status", "-o", "wide"}, "no cluster is running in " + dir},
+		{[]string{"show", "-o", "xml"}, `--output "xml": must be one of text, wide, json, yaml`},
 	} {
 		_, err := runKvctl(t, append([]string{"--dir", dir}, test.args...)...)
 		require.ErrorContains(t, err, test.want, "kvctl %v", test.args)
@@ -107,9 +107,9 @@ func TestValuesComeFromWhereTheCommandLineSays(t *testing.T) {
 		require.Equal(t, test.want, got, test.args)
 	}
 	_, err := readAll(io.LimitReader(zeros{}, command.MaxValueBytes+1))
-	require.ErrorContains(t, err, "more than 64.0 MiB")
+	require.ErrorContains(t, err, "exceeds the maximum size of 64.0 MiB")
 	_, err = readAll(commandsFollow{})
-	require.ErrorContains(t, err, "the shell reads commands")
+	require.ErrorContains(t, err, "the shell is reading commands")
 }
 
 type zeros struct{}
@@ -166,8 +166,8 @@ func TestAFirstStartTellsPeopleWhatToDoAndProgramsWhereItIs(t *testing.T) {
 	var b strings.Builder
 	require.NoError(t, printReady(&b, "text", "data", s))
 	for _, want := range []string{
-		"The cluster in data is ready: 1 node, 1 copy of every key.\n", "n1    127.0.0.1:7000  127.0.0.1:7004",
-		"  redis-cli -p 7000 set apple 123\n", " --dir data shell\n", "in a browser: http://127.0.0.1:7003\n",
+		"The cluster in data is ready: 1 node, 1 replica per partition.\n", "n1    127.0.0.1:7000  127.0.0.1:7004",
+		"  redis-cli -p 7000 set apple 123\n", " --dir data shell\n", "Web console: http://127.0.0.1:7003\n",
 	} {
 		require.Contains(t, b.String(), want)
 	}
@@ -227,14 +227,14 @@ func TestAccountSaysWhatIsWrong(t *testing.T) {
 	v := &load.Verification{Acknowledged: 10, Read: 10, Keys: 10, Lost: 1, Samples: []load.Violation{lost}}
 	text := describeAccount(load.NewAccount(stats, v))
 	require.Contains(t, text, "lost          1\n")
-	require.Contains(t, text, "longest pause 1.23s, from 00:00:00.000\n  it failed after 1s: h:1: EOF\n")
+	require.Contains(t, text, "longest pause 1.23s, from 00:00:00.000\n  failures: after 1s: h:1: EOF\n")
 	require.Contains(t, text, "k1 at h:1: expected write 4 or write 5, found (none) (older)")
 	require.Contains(t, text, "NOT RIGHT")
 
 	v.Lost, v.Samples = 0, nil
-	require.Contains(t, describeAccount(load.NewAccount(stats, v)), "every acknowledged write is there")
+	require.Contains(t, describeAccount(load.NewAccount(stats, v)), "no acknowledged write was lost")
 	v.Read, v.LastError = 9, "h:1: CLUSTERDOWN"
 	text = describeAccount(load.NewAccount(stats, v))
-	require.Contains(t, text, "not all keys could be read: h:1: CLUSTERDOWN")
+	require.Contains(t, text, "some keys could not be read: h:1: CLUSTERDOWN")
 	require.Contains(t, text, "NOT RIGHT")
 }

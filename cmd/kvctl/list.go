@@ -16,10 +16,10 @@ import (
 func newKeysCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "keys [PATTERN]",
-		Short: "List keys, one a line",
-		Long: `List keys, one a line, in no order. In PATTERN, * stands for any characters and ? for one, as in Redis' command KEYS; the nodes serve others meanwhile.
+		Short: "List keys, one per line",
+		Long: `List keys, one per line, in no particular order. In PATTERN, * matches any characters and ? matches one, as in the Redis KEYS command. Listing does not block other clients.
 
-Keys that exist throughout are listed, once. Those that no terminal can show are in quotes. With what they hold, "dump" prints them.`,
+Every key that exists for the entire run is listed exactly once. Keys with unprintable characters are quoted. To print values too, use "dump".`,
 		Example:           "  kvctl keys 'cart:*'\n  kvctl keys | wc -l",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: only(s.prefixNames),
@@ -38,7 +38,7 @@ Keys that exist throughout are listed, once. Those that no terminal can show are
 			err = listKeys(cmd.Context(), conn, pattern, cmd.OutOrStdout())
 		}
 		if cmd.Context().Err() != nil {
-			return errors.New("stopped: there may be more keys")
+			return errors.New("interrupted: the list may be incomplete")
 		}
 		return err
 	})
@@ -54,7 +54,7 @@ func listKeys(ctx context.Context, conn *respclient.Conn, pattern string, to io.
 			return errors.Join(err, out.Flush())
 		}
 		if len(reply.Elements) != 2 {
-			return errors.New("the node's answer to SCAN is none")
+			return errors.New("the node sent an invalid reply to SCAN")
 		}
 		for _, k := range reply.Elements[1].Elements {
 			if key := string(k.Text); !listed[key] {

@@ -35,37 +35,37 @@ func newLoadCommand(s *session) *cobra.Command {
 	f := new(loadFlags)
 	cmd := &cobra.Command{
 		Use:   "load --addresses HOST:PORT[,HOST:PORT...]",
-		Short: "Put load on a cluster and check every answer",
-		Long: `Put load on a cluster and check every answer.
+		Short: "Generate load and check every reply",
+		Long: `Generate load on a cluster and check every reply.
 
-Writes every key once, then reads and writes until --duration is over or you press Ctrl-C. Then it reads every key back, prints the result and deletes the keys; if anything was wrong, the keys stay for you to examine. The exit code is 1 if any answer was wrong, or if a key is lost or could not be read.
+The command writes every key once, then reads and writes until --duration has passed or you press Ctrl-C. It then verifies every key, prints the result and deletes the keys. If a check failed, the keys are kept for inspection. The exit code is 1 if any reply was wrong, or if a key was lost or could not be read.
 
-Outside of this machine it asks before it writes anything, unless you add --yes or run it from a script.
+Before writing to a remote cluster, it asks for confirmation unless you pass --yes or run it from a script.
 
-With --control-port another process can follow and control the load over HTTP: GET /ready, GET /stats, POST /phase?name=NAME, POST /verify.`,
+With --control-port, another process can monitor and control the load over HTTP: GET /ready, GET /stats, POST /phase?name=NAME, POST /verify.`,
 		Example: `  kvctl load --addresses 127.0.0.1:7000,127.0.0.1:7010 --duration 30s
   kvctl load --addresses demo:6379 --rate 500 --json --control-port 8080`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd, s) },
 	}
 	flags := cmd.Flags()
-	flags.StringSliceVar(&f.options.Addresses, "addresses", nil, "Redis ports of nodes or of a Service, as host:port (required)")
+	flags.StringSliceVar(&f.options.Addresses, "addresses", nil, "Redis addresses of nodes or of a Service, as host:port (required)")
 	durationVar(flags, &f.duration, "duration", 0, "how long to read and write after all keys are written; 0 means until Ctrl-C")
 	flags.IntVar(&f.options.Keys, "keys", 1000, "number of keys")
 	flags.IntVar(&f.options.Workers, "workers", 8, "number of concurrent clients")
-	flags.IntVar(&f.options.Pipeline, "pipeline", 1, "operations that a client sends together")
-	flags.IntVar(&f.options.ValueBytes, "value-bytes", 64, "size of the values")
-	flags.Float64Var(&f.options.ReadFraction, "read-fraction", 0.5, "fraction of the operations that read, from 0 to 1")
-	flags.Float64Var(&f.options.Rate, "rate", 0, "most operations per second; 0 means no limit")
-	durationVar(flags, &f.options.Timeout, "timeout", 3*time.Second, "how long to wait for an answer before trying again")
-	flags.StringVar(&f.options.Prefix, "prefix", "", "first part of all keys (default: a random one)")
-	flags.Uint64Var(&f.options.Seed, "seed", 0, "seed for the choice of keys; 0 means a random one")
-	durationVar(flags, &f.verifyTimeout, "verify-timeout", time.Minute, "how long reading the keys back may take")
+	flags.IntVar(&f.options.Pipeline, "pipeline", 1, "number of operations that a client pipelines")
+	flags.IntVar(&f.options.ValueBytes, "value-bytes", 64, "value size in bytes")
+	flags.Float64Var(&f.options.ReadFraction, "read-fraction", 0.5, "fraction of operations that are reads, from 0 to 1")
+	flags.Float64Var(&f.options.Rate, "rate", 0, "maximum operations per second; 0 means no limit")
+	durationVar(flags, &f.options.Timeout, "timeout", 3*time.Second, "how long to wait for a reply before retrying")
+	flags.StringVar(&f.options.Prefix, "prefix", "", "key prefix (default: random)")
+	flags.Uint64Var(&f.options.Seed, "seed", 0, "random seed for choosing keys; 0 picks one")
+	durationVar(flags, &f.verifyTimeout, "verify-timeout", time.Minute, "timeout for the final verification")
 	flags.BoolVar(&f.json, "json", false, "print the result as one line of JSON")
 	flags.BoolVar(&f.keep, "keep", false, "do not delete the keys at the end")
-	flags.BoolVarP(&f.yes, "yes", "y", false, "do not ask before writing")
-	flags.IntVar(&f.controlPort, "control-port", 0, "port for following and controlling the load over HTTP; 0 means none")
-	flags.StringVar(&f.controlBind, "control-bind", "127.0.0.1", "address to listen on for that; 0.0.0.0 lets other machines in")
+	flags.BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation before writing")
+	flags.IntVar(&f.controlPort, "control-port", 0, "HTTP port for monitoring and controlling the load; 0 disables it")
+	flags.StringVar(&f.controlBind, "control-bind", "127.0.0.1", "listen address of the control port; 0.0.0.0 allows remote access")
 	cobra.CheckErr(cmd.MarkFlagRequired("addresses"))
 	return cmd
 }
@@ -87,7 +87,7 @@ func (f *loadFlags) run(cmd *cobra.Command, s *session) (err error) {
 	}
 	prefix := l.Stats().Prefix
 	if !f.json {
-		fmt.Fprintf(cmd.ErrOrStderr(), "writing %s that begin with %q to %s\n",
+		fmt.Fprintf(cmd.ErrOrStderr(), "writing %s with the prefix %q to %s\n",
 			units.Plural(f.options.Keys, "key"), prefix, strings.Join(f.options.Addresses, ", "))
 	}
 	if !f.yes && !onThisMachine(f.options.Addresses) {
@@ -140,7 +140,7 @@ func (f *loadFlags) run(cmd *cobra.Command, s *session) (err error) {
 		cleanCtx, done := context.WithTimeout(context.WithoutCancel(cmd.Context()), cleanTime)
 		defer done()
 		if err := l.Clean(cleanCtx); err != nil {
-			f.options.Logger.Warn("the keys could not all be deleted", "prefix", prefix, "error", err)
+			f.options.Logger.Warn("some keys could not be deleted", "prefix", prefix, "error", err)
 		}
 	}
 	return err
@@ -150,7 +150,7 @@ func (f *loadFlags) run(cmd *cobra.Command, s *session) (err error) {
 func serveControl(l *load.Load, address string, logger *slog.Logger) (func(), error) {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
-		return nil, fmt.Errorf("listen for control: %w", err)
+		return nil, fmt.Errorf("open the control port: %w", err)
 	}
 	server := &http.Server{Handler: load.NewHandler(l), ReadHeaderTimeout: 5 * time.Second}
 	done := make(chan struct{})
@@ -171,10 +171,10 @@ func describeAccount(a load.Account) string {
 	v, s := a.Verification, a.Stats
 	fmt.Fprintf(&b, "keys          %d acknowledged, %d of %d read back\n", v.Acknowledged, v.Read, v.Keys)
 	fmt.Fprintf(&b, "lost          %d\n", v.Lost)
-	fmt.Fprintf(&b, "wrong         %d (values that were refused or never written)\n", v.Wrong)
-	fmt.Fprintf(&b, "wrong reads   %d on the way\n", s.Violations.Total())
+	fmt.Fprintf(&b, "wrong         %d (values that were rejected or never written)\n", v.Wrong)
+	fmt.Fprintf(&b, "wrong reads   %d during the run\n", s.Violations.Total())
 	if n := s.Late + uint64(v.Late); n > 0 {
-		fmt.Fprintf(&b, "late          %d writes of unknown outcome showed up after a later one\n", n)
+		fmt.Fprintf(&b, "late          %d writes with an unknown outcome took effect after a later write\n", n)
 	}
 	for _, kind := range []struct {
 		name  string
@@ -184,11 +184,11 @@ func describeAccount(a load.Account) string {
 		if o.Succeeded == 0 && o.Pause.Millis == 0 {
 			continue
 		}
-		fmt.Fprintf(&b, "%-13s %d, %d attempts refused, %d of unknown outcome; p50 %s, p99 %s, p99.9 %s\n",
+		fmt.Fprintf(&b, "%-13s %d, %d attempts rejected, %d with an unknown outcome; p50 %s, p99 %s, p99.9 %s\n",
 			kind.name, o.Succeeded, o.Refused, o.Unknown, short(o.Latency.P50), short(o.Latency.P99), short(o.Latency.P999))
 		fmt.Fprintf(&b, "longest pause %s, from %s\n", short(o.Pause.Millis), o.Pause.At.Format("15:04:05.000"))
 		if o.Pause.Setbacks != "" {
-			fmt.Fprintf(&b, "  it failed %s\n", o.Pause.Setbacks)
+			fmt.Fprintf(&b, "  failures: %s\n", o.Pause.Setbacks)
 		}
 	}
 	for _, sample := range slices.Concat(s.Violations.Samples, v.Samples, s.LateSamples) {
@@ -198,10 +198,10 @@ func describeAccount(a load.Account) string {
 		}
 	}
 	if v.LastError != "" {
-		fmt.Fprintf(&b, "not all keys could be read: %s\n", v.LastError)
+		fmt.Fprintf(&b, "some keys could not be read: %s\n", v.LastError)
 	}
 	if a.OK {
-		b.WriteString("every acknowledged write is there\n")
+		b.WriteString("no acknowledged write was lost\n")
 	} else {
 		b.WriteString("NOT RIGHT\n")
 	}

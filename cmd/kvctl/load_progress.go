@@ -22,11 +22,11 @@ func progress(ctx context.Context, l *load.Load, out io.Writer) {
 		}
 		s := l.Stats()
 		operations := s.Total.Reads.Succeeded + s.Total.Writes.Succeeded
-		fmt.Fprintf(out, "%d of %d keys written, %d operations/s, longest pause %s, %d wrong answers",
+		fmt.Fprintf(out, "%d of %d keys written, %d operations/s, longest pause %s, %d wrong replies",
 			s.Written, s.Keys, (operations-before)/uint64(interval/time.Second),
 			short(s.Total.LongestPause().Millis), s.Violations.Total())
 		if operations == before && s.LastError != "" {
-			fmt.Fprintf(out, "; no answer but %s", s.LastError)
+			fmt.Fprintf(out, "; all requests are failing: %s", s.LastError)
 		}
 		fmt.Fprintln(out)
 		before = operations

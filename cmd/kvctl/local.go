@@ -25,18 +25,18 @@ func newLocalCommand(dir *string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "local",
 		Short: "Run a cluster on this machine",
-		Long: `Run a cluster on this machine, in the foreground, until you press Ctrl-C (or send SIGTERM).
+		Long: `Run a cluster on this machine, in the foreground, until you press Ctrl-C or send SIGTERM.
 
-It starts kvnode processes, restarts them if they die, and coordinates them. When all of them serve, it prints their addresses: as a table on a terminal, and as one line of JSON otherwise or with -o json. Node i (0, 1, 2, ...) uses these ports, on the loopback address only: --port + 10*i for Redis clients, and from there +1 for other nodes, +2 for metrics and health, +3 for HTTP, +4 for Redis Cluster clients.
+The command starts kvnode processes, restarts them if they exit, and runs the coordinator. When all nodes are ready, it prints their addresses: as a table on a terminal, or as one line of JSON otherwise or with -o json. Nodes listen on the loopback address only. Node i (0, 1, 2, ...) uses --port + 10*i for Redis clients, and the next four ports for peers (+1), metrics and health checks (+2), HTTP (+3) and Redis Cluster clients (+4).
 
-Everything is kept in --dir: each node's data in <node>/data, its log in <node>/node.log. Started again on the same folder, it is the same cluster with the same data, nodes and copies. To change those, use kvctl addnode, removenode and setcopies.`,
+All state is stored in --dir: each node's data in <node>/data and its log in <node>/node.log. Running the command again on the same directory restarts the same cluster, with the same data, nodes and replication factor. To change those, use kvctl addnode, removenode and setcopies.`,
 		Example: `  kvctl local --nodes 3 --dir /tmp/kv
   kvctl local --nodes 5 --replication-factor 3 --port 9000
   kvctl --dir /tmp/kv addnode n4`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if options.Nodes < 1 {
-				return usageError{fmt.Errorf("--nodes %d: a cluster has at least one node", options.Nodes)}
+				return usageError{fmt.Errorf("--nodes %d: must be at least 1", options.Nodes)}
 			}
 			level := slog.LevelWarn
 			if verbose {
@@ -58,19 +58,19 @@ Everything is kept in --dir: each node's data in <node>/data, its log in <node>/
 		},
 	}
 	flags := cmd.Flags()
-	flags.IntVar(&options.Nodes, "nodes", 3, "number of nodes of a new cluster")
-	flags.IntVar(&options.ReplicationFactor, "replication-factor", 0, "copies of every key in a new cluster (default 3, or fewer with fewer nodes)")
-	flags.IntVar(&options.Partitions, "partitions", 0, "partitions that a new cluster begins with, a power of two; it splits them when it grows (default as many as its nodes need)")
+	flags.IntVar(&options.Nodes, "nodes", 3, "number of nodes in a new cluster")
+	flags.IntVar(&options.ReplicationFactor, "replication-factor", 0, "number of replicas of each partition in a new cluster (default 3, or the number of nodes if lower)")
+	flags.IntVar(&options.Partitions, "partitions", 0, "initial number of partitions in a new cluster, a power of two; they are split as the cluster grows (default: based on the number of nodes)")
 	flags.Var(&options.Databases, "databases", layoutUsage)
-	flags.IntVar(&options.VirtualNodes, "virtual-nodes", 128, "virtual nodes of each node on the ring of a new cluster")
+	flags.IntVar(&options.VirtualNodes, "virtual-nodes", 128, "number of virtual nodes per node on the hash ring of a new cluster")
 	flags.Int64Var(&options.CompactionOperations, "compaction-operations", 0, "write a snapshot of a partition after this many operations; 0 means 100000")
-	flags.StringSliceVar(&options.Zones, "zones", nil, "zones for the nodes of a new cluster, assigned in turn")
-	flags.BoolVar(&options.Secure, "secure", false, "close the cluster with a password and certificates, which are kept in DIR/secure; kvctl finds them there. Once closed it stays so")
-	flags.IntVar(&options.Port, "port", 7000, "first port; every node uses the first 5 of 10")
-	flags.BoolVar(&options.NoRestart, "no-restart", false, "do not restart nodes that die")
-	flags.StringVar(&binary, "kvnode", "", "kvnode program (default: the one beside kvctl, or in PATH, or kvctl itself)")
-	flags.StringArrayVar(&options.NodeFlags, "node-flag", nil, "flag for every kvnode, such as --node-flag=--log-level=debug; can be repeated")
-	flags.BoolVarP(&verbose, "verbose", "v", false, "log what the coordinator does")
+	flags.StringSliceVar(&options.Zones, "zones", nil, "zones for the nodes of a new cluster, assigned round-robin")
+	flags.BoolVar(&options.Secure, "secure", false, "require a password and certificates, which are stored in DIR/secure, where kvctl finds them; cannot be turned off later")
+	flags.IntVar(&options.Port, "port", 7000, "first port; each node uses the first 5 ports of a block of 10")
+	flags.BoolVar(&options.NoRestart, "no-restart", false, "do not restart nodes that exit")
+	flags.StringVar(&binary, "kvnode", "", "path of the kvnode binary (default: next to kvctl, then in PATH, then kvctl itself)")
+	flags.StringArrayVar(&options.NodeFlags, "node-flag", nil, "flag to pass to every kvnode, such as --node-flag=--log-level=debug; can be repeated")
+	flags.BoolVarP(&verbose, "verbose", "v", false, "log the coordinator's actions")
 	backups.register(flags, true)
 	restore.register(flags, true)
 	out = addressesFlag(cmd)
@@ -124,7 +124,7 @@ func tellDifferences(cmd *cobra.Command, c *localcluster.Cluster) {
 	}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		if n, fixed := has[f.Name]; fixed && f.Value.String() != fmt.Sprint(n) {
-			fmt.Fprintf(cmd.ErrOrStderr(), "--%s %s is ignored: it is for a new cluster, and the one in this folder has %v\n", f.Name, f.Value, n)
+			fmt.Fprintf(cmd.ErrOrStderr(), "--%s %s is ignored: it applies only to a new cluster, and the existing cluster has %v\n", f.Name, f.Value, n)
 		}
 	})
 }

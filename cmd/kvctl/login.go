@@ -27,8 +27,8 @@ type identity struct {
 }
 
 func (i *identity) register(flags *pflag.FlagSet) {
-	flags.StringVar(&i.user, "user", "", "user to log in as for commands about keys and users (default: RINGKV_USER, or else the one that belongs to the cluster)")
-	flags.StringVar(&i.passwordFile, "password-file", "", "file with the user's password (default: RINGKV_PASSWORD, what lies beside the cluster, or a question)")
+	flags.StringVar(&i.user, "user", "", "user to authenticate as for key and user commands (default: RINGKV_USER, or else the cluster's default user)")
+	flags.StringVar(&i.passwordFile, "password-file", "", "file with the user's password (default: RINGKV_PASSWORD, the cluster's stored password, or a prompt)")
 }
 
 // noteUnusedUser says so if a command has done its work without the login that --user asked for.
@@ -40,7 +40,7 @@ func (s *session) noteUnusedUser(cmd *cobra.Command, _ []string) {
 	if s.inKubernetes() {
 		access = "your Kubernetes permissions"
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "Note: the rules of the user %s do not limit %s, which relies on %s.\n", printable(s.user), name, access)
+	fmt.Fprintf(cmd.ErrOrStderr(), "Note: the ACL rules of user %s do not apply to %s, which relies on %s.\n", printable(s.user), name, access)
 }
 
 // given is what flags and environment say.
@@ -54,7 +54,7 @@ func (i *identity) given() (respclient.Login, error) {
 		return l, usageError{fmt.Errorf("--password-file: %w", err)}
 	}
 	if l.Password = strings.TrimRight(string(b), "\r\n"); l.Password == "" {
-		return l, usageError{fmt.Errorf("--password-file: there is no password in %s", i.passwordFile)}
+		return l, usageError{fmt.Errorf("--password-file: %s contains no password", i.passwordFile)}
 	}
 	return l, nil
 }
@@ -122,7 +122,7 @@ var errNoLogin error = noLogin{}
 type noLogin struct{}
 
 func (noLogin) Error() string {
-	return "the cluster wants a login: give --user and --password-file, or set RINGKV_USER and RINGKV_PASSWORD"
+	return "the cluster requires a login: pass --user and --password-file, or set RINGKV_USER and RINGKV_PASSWORD"
 }
 
 // Unwrap makes it what the server answered: to ask another node is of no use.
@@ -138,7 +138,7 @@ func (s *session) askPassword(ctx context.Context, user string) (string, error) 
 	if err != nil {
 		return "", errNoLogin
 	}
-	fmt.Fprintf(os.Stderr, "Password of %s: ", user)
+	fmt.Fprintf(os.Stderr, "Password for %s: ", user)
 	defer fmt.Fprintln(os.Stderr)
 	typed := make(chan string, 1)
 	go func() {

@@ -88,8 +88,8 @@ func TestKvctlLogsInAsItIsToldOrAsItFinds(t *testing.T) {
 		{[]string{"--user", "joe", "--password-file", file}, nil, own, "joe", ""},
 		{nil, []string{"joe", "joe!"}, own, "joe", ""},
 		{[]string{"--user", "default"}, nil, own, "default", ""},
-		{[]string{"--user", "joe"}, nil, own, "", "give --user and --password-file"},
-		{nil, nil, respclient.Login{}, "", "give --user and --password-file"},
+		{[]string{"--user", "joe"}, nil, own, "", "pass --user and --password-file"},
+		{nil, nil, respclient.Login{}, "", "pass --user and --password-file"},
 		{nil, []string{"joe", "secret"}, own, "joe", "log in as joe: WRONGPASS"},
 		{[]string{"--password-file", "/no/such/file"}, nil, own, "", "--password-file: open /no/such/file"},
 	} {

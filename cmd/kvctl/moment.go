@@ -22,7 +22,7 @@ var momentLayouts = []string{
 	"2006-01-02T15:04:05", "2006-01-02T15:04", "2006-01-02 15:04:05", "2006-01-02 15:04",
 }
 
-const momentForms = "14:03, 14:03:20, \"2026-12-21 14:03\" (this machine's time), 2026-12-21T13:03:00Z, or 10m for ten minutes ago"
+const momentForms = "14:03, 14:03:20, \"2026-12-21 14:03\" (local time), 2026-12-21T13:03:00Z, or 10m for ten minutes ago"
 
 // Set implements pflag.Value.
 func (m *moment) Set(text string) error {
@@ -33,9 +33,9 @@ func (m *moment) Set(text string) error {
 	at, ok := parseMoment(strings.TrimSpace(text), now)
 	switch {
 	case !ok:
-		return fmt.Errorf("want %s", momentForms)
+		return fmt.Errorf("expected a time such as %s", momentForms)
 	case at.After(now):
-		return fmt.Errorf("%s has not come yet", at.Format(time.RFC3339))
+		return fmt.Errorf("%s is in the future", at.Format(time.RFC3339))
 	}
 	m.at, m.typed = at, text
 	return nil

@@ -19,16 +19,16 @@ func newChangeCommands(s *session) []*cobra.Command {
 func newAddNodeCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "addnode [NAME [PORT|HOST:PORT]]",
-		Short: "Add a node and move its share of the data to it",
-		Long: `Add a node and move its share of the data to it.
+		Short: "Add a node and rebalance data onto it",
+		Long: `Add a node and rebalance data onto it.
 
-In a local cluster this starts a new process. A node called n4 uses the ports of the fourth node (see kvctl local), or the five from PORT on. For a cluster that kvctl coordinate runs, start the node yourself and give the address of its peer port as HOST:PORT. Adding a node that is being removed keeps it.
+In a local cluster, this starts a new process. A node named n4 uses the ports of the fourth node (see kvctl local), or five ports starting at PORT. With kvctl coordinate, start the node yourself and pass its peer address as HOST:PORT. Adding a node that is being removed cancels the removal.
 
-In Kubernetes this raises spec.nodes by one; without NAME the node gets the next name.`,
+In Kubernetes, this increases spec.nodes by one. NAME defaults to the name of the next pod.`,
 		Example: "  kvctl addnode n4\n  kvctl addnode n5 5005",
 		Args:    cobra.MaximumNArgs(2),
 	}
-	zone := cmd.Flags().String("zone", "", "zone of the node: copies are spread over zones")
+	zone := cmd.Flags().String("zone", "", "zone of the node; replicas are spread across zones")
 	return s.change(cmd, func(cmd *cobra.Command, t target.Target, args []string) (string, error) {
 		node, err := newNode(cmd, t, args)
 		if err != nil {
@@ -69,10 +69,10 @@ func newNode(cmd *cobra.Command, t target.Target, args []string) (target.NewNode
 func newRemoveNodeCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "removenode NAME",
-		Short: "Move a node's data to the others, then remove the node",
-		Long: `Move a node's data to the others, then remove the node.
+		Short: "Move a node's data to other nodes, then remove the node",
+		Long: `Move a node's data to the other nodes, then remove the node.
 
-In a local cluster its process is stopped and its folder deleted, once all its data is proved to be elsewhere. In Kubernetes this lowers spec.nodes by one; a StatefulSet removes its last pod first, so NAME must be that one.`,
+In a local cluster, the process is stopped and its directory is deleted after the coordinator confirms that all its data is on other nodes. In Kubernetes, this decreases spec.nodes by one. A StatefulSet removes its last pod first, so NAME must be that pod.`,
 		Example:           "  kvctl removenode n4",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: only(s.nodeNames),
@@ -86,17 +86,17 @@ func newSetReplicaCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "setreplica N",
 		Aliases: []string{"setcopies"},
-		Short:   "Change how many copies of the data there are (also: setcopies)",
-		Long: `Change how many copies of the data there are. Every copy is on another node, so N copies survive the loss of N-1 nodes, and take N times the space.
+		Short:   "Change the replication factor (alias: setcopies)",
+		Long: `Change the replication factor: the number of replicas of each partition. Each replica is on a different node, so N replicas take N times the space, and the data survives the loss of N-1 nodes.
 
-This does not change the number of nodes: for that, use kvctl addnode and removenode, or kubectl scale. In Kubernetes it sets spec.replicationFactor.`,
+This does not change the number of nodes. For that, use kvctl addnode and removenode, or kubectl scale. In Kubernetes, this command sets spec.replicationFactor.`,
 		Example: "  kvctl setcopies 3",
 		Args:    cobra.ExactArgs(1),
 	}
 	return s.change(cmd, func(cmd *cobra.Command, t target.Target, args []string) (string, error) {
 		n, err := strconv.Atoi(args[0])
 		if err != nil {
-			return "", usageError{fmt.Errorf("%q is not a number of copies", args[0])}
+			return "", usageError{fmt.Errorf("%q is not a valid replication factor", args[0])}
 		}
 		if isTerminal(cmd.OutOrStdout()) {
 			o, err := t.Observe(cmd.Context())
@@ -105,7 +105,7 @@ This does not change the number of nodes: for that, use kvctl addnode and remove
 			}
 			fmt.Fprint(forPeople(cmd.OutOrStdout()), priceOfCopies(o.Summarize(), n, s.inKubernetes()))
 		}
-		return fmt.Sprintf("Rebalancing for %s of every key...", units.Plural(n, "copy")), t.SetReplicationFactor(cmd.Context(), n)
+		return fmt.Sprintf("Rebalancing to %s per partition...", units.Plural(n, "replica")), t.SetReplicationFactor(cmd.Context(), n)
 	})
 }
 
@@ -119,17 +119,17 @@ func priceOfCopies(s *target.Summary, n int, kubernetes bool) string {
 	if kubernetes {
 		nodes = "kubectl scale"
 	}
-	return fmt.Sprintf("%d copies of the data take %s; %d take %s now.\nIf you wanted more nodes instead, use %s.\n",
+	return fmt.Sprintf("%d replicas will use %s; the current %d use %s.\nTo add nodes instead, use %s.\n",
 		n, units.Bytes(s.Bytes*uint64(n)), s.CopiesWanted, units.Bytes(s.Bytes*uint64(s.CopiesWanted)), nodes)
 }
 
 func newRebalanceCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rebalance",
-		Short: "Check now whether data should move, and follow the moves",
-		Long: `Check now whether data should move, and follow the moves.
+		Short: "Trigger a rebalance check and show its progress",
+		Long: `Check now whether any data needs to move, and show the progress of the moves.
 
-The coordinator does this all the time by itself: the command shows you what is going on.`,
+The coordinator rebalances automatically, so this command is mainly a way to watch it.`,
 		Args: cobra.NoArgs,
 	}
 	return s.change(cmd, func(cmd *cobra.Command, t target.Target, _ []string) (string, error) {
@@ -140,7 +140,7 @@ The coordinator does this all the time by itself: the command shows you what is 
 // change completes a command that makes a change and then follows it. wish returns
 // what to say once the change is accepted.
 func (s *session) change(cmd *cobra.Command, wish func(*cobra.Command, target.Target, []string) (string, error)) *cobra.Command {
-	noWait := cmd.Flags().Bool("no-wait", false, "return at once, while the data still moves")
+	noWait := cmd.Flags().Bool("no-wait", false, "return immediately, without waiting for the rebalance")
 	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
 		before, err := t.Observe(cmd.Context())
 		if err != nil {

@@ -22,14 +22,14 @@ type output struct {
 // is text, too, where there is no more to show.
 func outputFlag(cmd *cobra.Command, forms ...string) *output {
 	o := &output{forms: append([]string{"text"}, forms...)}
-	cmd.Flags().StringVarP(&o.form, "output", "o", "text", "form of the output: "+strings.Join(o.forms, ", "))
+	cmd.Flags().StringVarP(&o.form, "output", "o", "text", "output format: "+strings.Join(o.forms, ", "))
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(o.forms, cobra.ShellCompDirectiveNoFileComp)))
 	return o
 }
 
 func (o *output) check() error {
 	if o.form != "wide" && !slices.Contains(o.forms, o.form) {
-		return usageError{fmt.Errorf("--output %q: want %s", o.form, strings.Join(o.forms, ", "))}
+		return usageError{fmt.Errorf("--output %q: must be one of %s", o.form, strings.Join(o.forms, ", "))}
 	}
 	return nil
 }

@@ -81,7 +81,7 @@ func (t *teller) restoring(r *cluster.RestoreProgress) {
 	switch {
 	case r == nil:
 	case r.Problem != nil:
-		t.note("restoring waits: " + r.Problem.Message)
+		t.note("restore is blocked: " + r.Problem.Message)
 	default:
 		t.say("restoring", r.Done, r.Total)
 	}

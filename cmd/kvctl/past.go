@@ -34,7 +34,7 @@ func pastMoment(ctx context.Context, t target.Target, typed string) (time.Time, 
 		one = target.Newest(s)
 	}
 	if one == nil {
-		return time.Time{}, usageError{fmt.Errorf("--at %q: there is no backup of this name, and as a time, %w", typed, wrong)}
+		return time.Time{}, usageError{fmt.Errorf("--at %q: no backup has this name, and it is not a valid time: %w", typed, wrong)}
 	}
 	return time.UnixMilli(int64(one.Taken)), nil
 }

@@ -15,7 +15,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-const placeForms = "s3://BUCKET/FOLDER, with ?endpoint=https://HOST for stores other than AWS and region=NAME if it is not detected, or a folder such as file:///var/backups"
+const placeForms = "s3://BUCKET/PREFIX (add ?endpoint=https://HOST for stores other than AWS, and region=NAME if it is not detected) " +
+	"or a directory such as file:///var/backups"
 
 // backupPlace is a flag for where backups are kept.
 type backupPlace struct{ cluster.BackupPlace }
@@ -23,7 +24,7 @@ type backupPlace struct{ cluster.BackupPlace }
 // Set implements pflag.Value. What is no URL is a folder of this machine.
 func (p *backupPlace) Set(text string) error {
 	if text == "" {
-		return errors.New("want " + placeForms)
+		return errors.New("expected " + placeForms)
 	}
 	if !strings.Contains(text, "://") {
 		folder, err := filepath.Abs(text)
@@ -33,20 +34,20 @@ func (p *backupPlace) Set(text string) error {
 	u, err := url.Parse(text)
 	switch {
 	case err != nil, u.Fragment != "", !slices.Contains([]string{"s3", "file"}, u.Scheme), u.Scheme == "s3" && u.Host == "":
-		return errors.New("want " + placeForms)
+		return errors.New("expected " + placeForms)
 	case u.User != nil:
-		return errors.New("an address with credentials can be seen by others: leave them out of it")
+		return errors.New("credentials in a URL are visible to other users: remove them from the URL")
 	case u.Scheme == "file" && (u.Host != "" || u.Path == ""):
-		return fmt.Errorf("a folder has three slashes: file:///%s", strings.TrimPrefix(u.Host+u.Path, "/"))
+		return fmt.Errorf("a file URL needs three slashes: file:///%s", strings.TrimPrefix(u.Host+u.Path, "/"))
 	}
 	parts, err := url.ParseQuery(u.RawQuery)
 	if err != nil {
-		return errors.New("want " + placeForms)
+		return errors.New("expected " + placeForms)
 	}
 	p.BackupPlace = cluster.BackupPlace{Endpoint: parts.Get("endpoint"), Region: parts.Get("region"), KMSKey: parts.Get("kmsKey")}
 	for name := range parts {
 		if u.Scheme == "file" || !slices.Contains([]string{"endpoint", "region", "kmsKey"}, name) {
-			return fmt.Errorf("%s=: want %s", name, placeForms)
+			return fmt.Errorf("unknown parameter %s=: expected %s", name, placeForms)
 		}
 	}
 	u.RawQuery = ""
@@ -86,16 +87,16 @@ type backupFlags struct {
 }
 
 func (f *backupFlags) register(flags *pflag.FlagSet, ownNodes bool) {
-	flags.StringVar(&f.where, "backup", "", "where the nodes keep backups: "+placeForms+`. The folder of the cluster remembers it with the other --backup flags; "none" ends it`)
-	flags.StringVar(&f.name, "backup-cluster-name", "", "name of the cluster in its backups (default: the last element of --dir)")
-	flags.StringVar(&f.schedule, "backup-schedule", "", `when backups are made, as cron has it, in UTC: "0 3 * * *" (default: only by kvctl backup now)`)
-	flags.IntVar(&f.days, "backup-keep-days", 0, "delete backups that are older; 0 keeps all")
-	flags.IntVar(&f.least, "backup-keep-at-least", 3, "whole backups that stay however old they are")
-	durationVar(flags, &f.log, "backup-log", 0, "archive the log so often, so that every moment can be restored; 0 does not")
+	flags.StringVar(&f.where, "backup", "", "backup location: "+placeForms+`. It is saved in the cluster's directory with the other --backup flags; "none" disables backups`)
+	flags.StringVar(&f.name, "backup-cluster-name", "", "cluster name recorded in backups (default: the last element of --dir)")
+	flags.StringVar(&f.schedule, "backup-schedule", "", `backup schedule in cron format, in UTC, such as "0 3 * * *" (default: only on demand, with kvctl backup now)`)
+	flags.IntVar(&f.days, "backup-keep-days", 0, "delete backups older than this many days; 0 keeps all")
+	flags.IntVar(&f.least, "backup-keep-at-least", 3, "minimum number of complete backups to keep, regardless of age")
+	durationVar(flags, &f.log, "backup-log", 0, "log archiving interval for point-in-time recovery; 0 disables archiving")
 	f.verify = choice{"Never", []string{"Never", string(cluster.VerifyDaily), string(cluster.VerifyWeekly), string(cluster.VerifyMonthly)}}
-	flags.Var(&f.verify, "backup-verify", "how often the newest backup is read back: "+strings.Join(f.verify.of, ", "))
+	flags.Var(&f.verify, "backup-verify", "how often to verify the newest backup: "+strings.Join(f.verify.of, ", "))
 	if ownNodes {
-		flags.StringVar(&f.credentials, "backup-credentials", "", "folder with the credentials of the store in files named accessKeyID and secretAccessKey (default: the environment, as AWS' tools have it)")
+		flags.StringVar(&f.credentials, "backup-credentials", "", "directory with the object store credentials, in the files accessKeyID and secretAccessKey (default: the standard AWS credential chain)")
 	}
 }
 
@@ -105,7 +106,7 @@ func (f *backupFlags) backups(flags *pflag.FlagSet) (*localcluster.Backups, erro
 		var lonely error
 		flags.Visit(func(given *pflag.Flag) {
 			if strings.HasPrefix(given.Name, "backup-") {
-				lonely = fmt.Errorf("--%s says nothing without --backup: give all of them", given.Name)
+				lonely = fmt.Errorf("--%s requires --backup: specify all backup flags together", given.Name)
 			}
 		})
 		return nil, lonely
@@ -118,7 +119,7 @@ func (f *backupFlags) backups(flags *pflag.FlagSet) (*localcluster.Backups, erro
 		return nil, fmt.Errorf("--backup %q: %w", f.where, err)
 	}
 	if f.days < 0 || f.least < 0 || f.log < 0 || f.log%time.Second != 0 {
-		return nil, errors.New("--backup-keep-days, --backup-keep-at-least and --backup-log: want 0 or more, and whole seconds")
+		return nil, errors.New("--backup-keep-days, --backup-keep-at-least and --backup-log must not be negative, and --backup-log must be in whole seconds")
 	}
 	if f.schedule != "" {
 		if _, err := cluster.ParseSchedule(f.schedule); err != nil {

@@ -29,13 +29,13 @@ func TestAPlaceForBackupsIsGivenAsPeopleWriteIt(t *testing.T) {
 		require.Equal(t, p, again)
 	}
 	for text, says := range map[string]string{
-		"":                       "want s3://BUCKET",
-		"gs://acme":              "want s3://BUCKET",
-		"s3:///shop":             "want s3://BUCKET",
+		"":                       "expected s3://BUCKET",
+		"gs://acme":              "expected s3://BUCKET",
+		"s3:///shop":             "expected s3://BUCKET",
 		"s3://key:secret@acme":   "credentials",
 		"file://var/backups":     "file:///var/backups",
-		"s3://acme?secret=x":     "secret=: want",
-		"file:///b?endpoint=h:1": "endpoint=: want",
+		"s3://acme?secret=x":     "secret=: expected",
+		"file:///b?endpoint=h:1": "endpoint=: expected",
 	} {
 		require.ErrorContains(t, new(backupPlace).Set(text), says, text)
 	}
@@ -48,9 +48,9 @@ func TestBackupFlagsAreGivenTogether(t *testing.T) {
 		want  *cluster.Backups
 	}{
 		{args: nil},
-		{args: []string{"--backup-verify", "Weekly"}, wrong: "--backup-verify says nothing without --backup"},
+		{args: []string{"--backup-verify", "Weekly"}, wrong: "--backup-verify requires --backup"},
 		{args: []string{"--backup", "none"}, want: &cluster.Backups{}},
-		{args: []string{"--backup", "gs://x"}, wrong: `--backup "gs://x": want`},
+		{args: []string{"--backup", "gs://x"}, wrong: `--backup "gs://x": expected`},
 		{args: []string{"--backup", "/b", "--backup-log", "0.5"}, wrong: "whole seconds"},
 		{args: []string{"--backup", "/b", "--backup-schedule", "0 0 3 * * *"}, wrong: "6 fields instead of five"},
 		{args: []string{"--backup", "/b", "--backup-log", "10", "--backup-verify", "Weekly", "--backup-keep-days", "7"}, want: &cluster.Backups{

@@ -20,18 +20,18 @@ func newPlanCommand(s *session) *cobra.Command {
 	var wish forecast.Wish
 	cmd := &cobra.Command{
 		Use:   "plan",
-		Short: "Show what a change would move, without changing anything",
-		Long: `Show what a change would move, without changing anything: how many copies of partitions, how many bytes, what every node would hold afterwards, and whether the change would be refused. Without flags it shows the moves that are left right now.
+		Short: "Preview the data moves that a change would cause",
+		Long: `Preview a change without applying it: how many replicas and bytes would move, what each node would store afterwards, and whether the change would be refused. Without flags, show the moves that are currently pending.
 
-This is the coordinator's own plan for the current state of the cluster. The exit code is 1 if the change would be refused.`,
+The plan is the one that the coordinator would make for the current state of the cluster. The exit code is 1 if the change would be refused.`,
 		Example: "  kvctl plan --nodes 5\n  kvctl plan --replication-factor 2\n  kvctl plan --remove n2",
 		Args:    cobra.NoArgs,
 	}
 	flags := cmd.Flags()
-	flags.IntVar(&wish.Nodes, "nodes", 0, "number of nodes; 0 means as now")
+	flags.IntVar(&wish.Nodes, "nodes", 0, "number of nodes; 0 keeps the current number")
 	flags.StringSliceVar(&wish.Add, "add", nil, "nodes to add, by name")
 	flags.StringSliceVar(&wish.Remove, "remove", nil, "nodes to remove, by name")
-	flags.IntVar(&wish.ReplicationFactor, "replication-factor", 0, "copies of every key; 0 means as now")
+	flags.IntVar(&wish.ReplicationFactor, "replication-factor", 0, "number of replicas of each partition; 0 keeps the current number")
 	cmd.MarkFlagsMutuallyExclusive("nodes", "add")
 	cmd.MarkFlagsMutuallyExclusive("nodes", "remove")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("remove", s.nodeNames))
@@ -41,7 +41,7 @@ This is the coordinator's own plan for the current state of the cluster. The exi
 			return err
 		}
 		if wish.Nodes < 0 || wish.ReplicationFactor < 0 {
-			return usageError{errors.New("--nodes and --replication-factor: want at least 1")}
+			return usageError{errors.New("--nodes and --replication-factor must be at least 1")}
 		}
 		t, err := s.target(cmd.Context())
 		if err != nil {
@@ -70,14 +70,14 @@ This is the coordinator's own plan for the current state of the cluster. The exi
 
 // causeWords say for people why copies are made.
 var causeWords = map[string]string{
-	string(coordinator.CauseRepair):      "to repair",
-	string(coordinator.CauseReplication): "for more copies of each key",
-	string(coordinator.CauseScaleIn):     "because a node leaves",
+	string(coordinator.CauseRepair):      "for repair",
+	string(coordinator.CauseReplication): "for a higher replication factor",
+	string(coordinator.CauseScaleIn):     "for node removal",
 	string(coordinator.CauseBalance):     "for balance",
 }
 
 func printForecast(w io.Writer, f *forecast.Forecast, wide bool) error {
-	fmt.Fprintf(w, "nodes   %s\ncopies  %s\n", fromTo(f.NodesBefore, f.NodesAfter), fromTo(f.CopiesBefore, f.CopiesAfter))
+	fmt.Fprintf(w, "nodes     %s\nreplicas  %s\n", fromTo(f.NodesBefore, f.NodesAfter), fromTo(f.CopiesBefore, f.CopiesAfter))
 	if len(f.Refused) > 0 {
 		for _, r := range f.Refused {
 			fmt.Fprintln(w, "refused:", r)
@@ -92,27 +92,27 @@ func printForecast(w io.Writer, f *forecast.Forecast, wide bool) error {
 	if len(causes) > 0 {
 		why = " (" + strings.Join(causes, ", ") + ")"
 	}
-	fmt.Fprintf(w, "moves   %s of partitions, %s%s\n", units.Plural(f.Moves, "copy"), units.Bytes(f.Bytes), why)
+	fmt.Fprintf(w, "moves     %s, %s%s\n", units.Plural(f.Moves, "replica"), units.Bytes(f.Bytes), why)
 	if f.PartitionsAfter != f.PartitionsBefore {
-		fmt.Fprintf(w, "splits  %s instead of %d: %s\n", units.Plural(f.PartitionsAfter, "partition"), f.PartitionsBefore, strings.Join(f.SplitFor, ", and "))
+		fmt.Fprintf(w, "splits    %s instead of %d: %s\n", units.Plural(f.PartitionsAfter, "partition"), f.PartitionsBefore, strings.Join(f.SplitFor, ", and "))
 	}
 	if f.Dropped > 0 {
-		fmt.Fprintf(w, "drops   %s, each once enough others are complete\n", units.Plural(f.Dropped, "copy"))
+		fmt.Fprintf(w, "drops     %s, each after enough others are in sync\n", units.Plural(f.Dropped, "replica"))
 	}
 	fmt.Fprintln(w)
 	t := new(table)
-	t.add("NODE", "COPIES", "KEYS", "DATA", "RECEIVES", "DISK FREE", "")
+	t.add("NODE", "REPLICAS", "KEYS", "DATA", "RECEIVES", "DISK FREE", "")
 	for _, n := range f.Nodes {
 		part := ""
 		switch {
 		case n.New:
 			part = "new"
 		case n.Leaves:
-			part = "leaves"
+			part = "leaving"
 		}
 		disk := units.Bytes(n.DiskFree)
 		if n.DiskTotal == 0 {
-			disk = "not known"
+			disk = "unknown"
 		}
 		t.add(n.Name, fromTo(n.CopiesBefore, n.CopiesAfter),
 			arrow(units.Count(n.KeysBefore), units.Count(n.KeysAfter)), arrow(units.Bytes(n.BytesBefore), units.Bytes(n.BytesAfter)),
@@ -122,7 +122,7 @@ func printForecast(w io.Writer, f *forecast.Forecast, wide bool) error {
 		return err
 	}
 	if f.Example {
-		fmt.Fprintln(w, "\nNew nodes get their places on the ring when they start: these figures can still\nchange by a few copies.")
+		fmt.Fprintln(w, "\nNew nodes get their ring positions when they start, so these figures may\nchange by a few replicas.")
 	}
 	if !wide || len(f.Moved) == 0 {
 		return nil

@@ -20,7 +20,7 @@ import (
 // addressesFlag adds the form in which a running cluster says where it is.
 func addressesFlag(cmd *cobra.Command) *choice {
 	out := &choice{of: []string{"text", "json"}}
-	cmd.Flags().VarP(out, "output", "o", "how to print the addresses: text, json (default: text on a terminal, otherwise json)")
+	cmd.Flags().VarP(out, "output", "o", "output format for the addresses: text or json (default: text on a terminal, otherwise json)")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(out.of, cobra.ShellCompDirectiveNoFileComp)))
 	return out
 }
@@ -65,8 +65,8 @@ func printReady(w io.Writer, form, dir string, s *localcluster.Status) error {
 
 // welcome is for people: where the nodes are, and what to type next.
 func welcome(w io.Writer, dir string, s *localcluster.Status) error {
-	fmt.Fprintf(w, "The cluster in %s is ready: %s, %s of every key.\n\n",
-		dir, units.Plural(len(s.Nodes), "node"), units.Plural(s.ReplicationFactor, "copy"))
+	fmt.Fprintf(w, "The cluster in %s is ready: %s, %s per partition.\n\n",
+		dir, units.Plural(len(s.Nodes), "node"), units.Plural(s.ReplicationFactor, "replica"))
 	t := new(table)
 	t.add("NODE", "REDIS", "REDIS CLUSTER", "HTTP", "METRICS")
 	for _, n := range s.Nodes {
@@ -83,7 +83,7 @@ func welcome(w io.Writer, dir string, s *localcluster.Status) error {
 	if file := passwordFile(dir); file != "" {
 		login = "REDISCLI_AUTH=$(cat " + file + ") "
 	}
-	_, err := fmt.Fprintf(w, "\nTry it in another terminal:\n  %sredis-cli %s set apple 123\n  %s shell\n\nLook at it in a browser: http://%s\n\nCtrl-C stops the cluster and keeps its data.\n",
+	_, err := fmt.Fprintf(w, "\nTry it in another terminal:\n  %sredis-cli %s set apple 123\n  %s shell\n\nWeb console: http://%s\n\nCtrl-C stops the cluster and keeps its data.\n",
 		login, redisCLIFlags(s.Nodes[0].RESP), program, s.Nodes[0].HTTP)
 	return err
 }

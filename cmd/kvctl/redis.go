@@ -82,7 +82,7 @@ func (s *session) connectRedis(ctx context.Context, t target.Target, node string
 			}
 		}
 	}
-	err := fmt.Errorf("%w: none answers", keytrace.ErrNoNode)
+	err := fmt.Errorf("%w: no node responds", keytrace.ErrNoNode)
 	for _, name := range names {
 		address, addressErr := t.Address(ctx, name, target.RESP)
 		if addressErr != nil {

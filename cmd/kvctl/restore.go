@@ -18,13 +18,13 @@ import (
 
 func newRestoreCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "restore --from PLACE --to NAME | FILE|-",
-		Short: "Make a new cluster of a backup, or write keys that dump printed",
-		Long: `Make a new cluster of a backup, of any size. The cluster that was backed up need not be there, and stays as it is if it is. Without --backup and --time it is the newest backup. Clients are served when all of the data is there.
+		Use:   "restore --from LOCATION --to NAME | FILE|-",
+		Short: "Create a cluster from a backup, or load keys from a dump",
+		Long: `Create a new cluster, of any size, from a backup. The original cluster does not have to exist and is never modified. Without --backup or --time, the newest backup is restored. The new cluster serves clients once all data is restored.
 
-If the location has backups of several clusters, they are listed and none is restored until --from-cluster selects one. The new cluster gets the size, resources and other settings that the backup records. It makes backups only if it has the namespace and name of the original, or with --make-backups.
+If the location has backups of several clusters, the command lists them and restores nothing until you select one with --from-cluster. The new cluster gets the size, resources and other settings recorded in the backup. Backups are enabled for it only if it has the original's namespace and name, or with --make-backups.
 
-With a FILE, write the keys in it, which "dump" printed, or "GET /v1/keys?values=true" of the HTTP API, into the cluster. What these keys held before is gone; all others stay. The whole file is checked first; it may also be one JSON array. Streams come back with their consumer groups, and function libraries are replaced. Expiry times are kept, and keys whose time is over are left out. If it ends with an error, run it again: it may have written some of the keys.`,
+With FILE, load keys into an existing cluster from the output of "dump" or of "GET /v1/keys?values=true" in the HTTP API. The file may also be a single JSON array, and is validated in full before anything is written. Keys in the file are overwritten; other keys are not changed. Streams are restored with their consumer groups, and function libraries are replaced. Expiry times are preserved, and expired keys are skipped. If the command fails, some keys may already be written: run it again.`,
 		Example: `  kubectl kv -n shop restore --from s3://acme/shop --secret shop-s3 --to shop
   kubectl kv -n shop restore --from s3://acme --like a --to b --time 14:03
   kvctl restore all.json
@@ -39,15 +39,15 @@ With a FILE, write the keys in it, which "dump" printed, or "GET /v1/keys?values
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case f.from.URL != "" && len(args) == 0 && cmd.Flags().Changed("db"):
-			return usageError{errors.New("--db is for a FILE with keys: a backup has all databases")}
+			return usageError{errors.New("--db applies only to a dump FILE: a backup restores all databases")}
 		case f.from.URL != "" && len(args) == 0:
 			return f.run(cmd, s)
 		case len(args) == 0:
-			return usageError{errors.New("say what to restore: --from and --to for a new cluster of a backup, or a FILE that dump printed")}
+			return usageError{errors.New("specify what to restore: --from and --to to create a cluster from a backup, or a FILE written by dump")}
 		}
 		for _, name := range f.names {
 			if cmd.Flags().Changed(name) {
-				return usageError{fmt.Errorf("--%s is for a new cluster, and %s is a file with keys: give one of them", name, args[0])}
+				return usageError{fmt.Errorf("--%s is for restoring a backup, but %s is a dump file: specify only one of them", name, args[0])}
 			}
 		}
 		return s.on(restoreFile(s))(cmd, args)
@@ -70,39 +70,39 @@ type clusterRestore struct {
 
 func (f *clusterRestore) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.Var(&f.from, "from", "where the backup is: "+placeForms)
-	flags.StringVar(&f.Cluster, "from-cluster", "", "whose backups, if the location has several clusters: NAME, NAMESPACE/NAME or a cluster ID")
-	flags.BoolVar(&f.makeBackups, "make-backups", false, "Kubernetes: back the new cluster up (default: only if it has the original's name)")
+	flags.Var(&f.from, "from", "backup location: "+placeForms)
+	flags.StringVar(&f.Cluster, "from-cluster", "", "source cluster, if the location has backups of several: NAME, NAMESPACE/NAME or a cluster ID")
+	flags.BoolVar(&f.makeBackups, "make-backups", false, "Kubernetes: enable backups for the new cluster (default: only if it has the original's name)")
 	flags.StringVar(&f.to, "to", "", "name of the new cluster")
 	flags.StringVar(&f.Backup, "backup", "", "name of the backup (default: the newest)")
-	flags.Var(&f.at, "time", "go back to this moment: "+momentForms)
-	flags.BoolVar(&f.shift, "shift-expiry", false, "let keys live on for as long as they had left then (default: they end when they would have)")
-	flags.IntVar(&f.Nodes, "nodes", 0, "number of nodes (default: as the backup records, or 3)")
-	flags.StringVar(&f.Secret, "secret", "", "Kubernetes: Secret with the credentials of the store (default: the identity of the pods)")
-	flags.StringVar(&f.Claim, "claim", "", "Kubernetes: PersistentVolumeClaim with the folder, if --from is one")
+	flags.Var(&f.at, "time", "restore to this point in time: "+momentForms)
+	flags.BoolVar(&f.shift, "shift-expiry", false, "give keys the TTL that they had left at the restore point (default: keep their original expiry times)")
+	flags.IntVar(&f.Nodes, "nodes", 0, "number of nodes (default: as recorded in the backup, or 3)")
+	flags.StringVar(&f.Secret, "secret", "", "Kubernetes: Secret with the object store credentials (default: the pods' workload identity)")
+	flags.StringVar(&f.Claim, "claim", "", "Kubernetes: PersistentVolumeClaim that contains the backups, if --from is a directory")
 	flags.StringVar(&f.Storage, "storage", "", "Kubernetes: size of each volume, such as 20Gi")
-	flags.StringVar(&f.Like, "like", "", "Kubernetes: KVCluster whose spec the new one gets, with these changes")
-	flags.BoolVar(&f.dryRun, "dry-run", false, "Kubernetes: print the KVCluster, and make nothing")
+	flags.StringVar(&f.Like, "like", "", "Kubernetes: copy the spec of this KVCluster, then apply the other flags")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "Kubernetes: print the KVCluster without creating it")
 	f.names = []string{"from", "from-cluster", "make-backups", "to", "backup", "time", "shift-expiry", "nodes", "secret", "claim", "storage", "like", "dry-run"}
 	f.wait = waitFlag(cmd)
 }
 
 func (f *clusterRestore) run(cmd *cobra.Command, s *session) error {
 	if f.to == "" {
-		return usageError{errors.New("name the new cluster: --to NAME")}
+		return usageError{errors.New("specify the name of the new cluster: --to NAME")}
 	}
 	if f.Nodes < 0 {
-		return usageError{fmt.Errorf("--nodes %d: want 1 or more", f.Nodes)}
+		return usageError{fmt.Errorf("--nodes %d: must be at least 1", f.Nodes)}
 	}
 	f.RestoreWish = cluster.RestoreWish{Place: f.from.BackupPlace, Cluster: f.Cluster, Backup: f.Backup, At: f.at.millis(), ShiftExpiry: f.shift}
 	if cmd.Flags().Changed("make-backups") {
 		f.MakeBackups = &f.makeBackups
 	}
 	if !s.inKubernetes() {
-		return fmt.Errorf("%w: a cluster on this machine is restored when it is started:\n  %s", target.ErrRefused, f.locally())
+		return fmt.Errorf("%w: to restore a local cluster, start it with --restore:\n  %s", target.ErrRefused, f.locally())
 	}
 	if s.inShell {
-		return usageError{errors.New("the shell is about one cluster: run restore outside of it")}
+		return usageError{errors.New("the shell works on a single cluster: run restore outside the shell")}
 	}
 	if err := s.flags.Set("cluster", f.to); err != nil { // the session is about the new one
 		return err
@@ -113,7 +113,7 @@ func (f *clusterRestore) run(cmd *cobra.Command, s *session) error {
 	}
 	k, ok := t.(target.Restorer)
 	if !ok {
-		return fmt.Errorf("%w: %s cannot be made of a backup", target.ErrRefused, t)
+		return fmt.Errorf("%w: %s cannot be created from a backup", target.ErrRefused, t)
 	}
 	manifest, err := k.Manifest(cmd.Context(), f.Restore)
 	if err != nil {
@@ -130,10 +130,10 @@ func (f *clusterRestore) run(cmd *cobra.Command, s *session) error {
 	if err := k.Make(cmd.Context(), manifest); err != nil {
 		return err
 	}
-	fmt.Fprintf(forPeople(w), "%s is made of %s\n", t, f.what())
+	fmt.Fprintf(forPeople(w), "Creating %s from %s\n", t, f.what())
 	if !*f.wait {
 		if f.MakeBackups == nil {
-			fmt.Fprintln(forPeople(w), "It makes backups only if the backup records the same namespace and name; otherwise set spec.backup.")
+			fmt.Fprintln(forPeople(w), "Backups are enabled only if the backup records the same namespace and name; otherwise, set spec.backup.")
 		}
 		return nil
 	}
@@ -151,7 +151,7 @@ func (f *clusterRestore) what() string {
 	}
 	text += " in " + f.from.URL
 	if at := f.RestoreWish.At; at != 0 {
-		text += ", as it was at " + utc(at)
+		text += ", as of " + utc(at)
 	}
 	return text
 }
@@ -191,7 +191,7 @@ var hopeless = []string{
 // awaitRestore waits until a new cluster serves what it was made of.
 func awaitRestore(cmd *cobra.Command, s *session, t target.Restorer) error {
 	began, why, p := time.Now(), "", new(pace)
-	a := waiting{target: t, out: forPeople(cmd.OutOrStdout()), goesOn: "the restore goes on; " + s.program(cmd) + "status shows how far it is"}
+	a := waiting{target: t, out: forPeople(cmd.OutOrStdout()), goesOn: "the restore continues; " + s.program(cmd) + "status shows the progress"}
 	o, err := a.until(cmd.Context(), func(o *target.Observation) string {
 		for _, blocked := range o.Blocked {
 			if reason, _, _ := strings.Cut(blocked, ": "); slices.Contains(hopeless, reason) {
@@ -201,7 +201,7 @@ func awaitRestore(cmd *cobra.Command, s *session, t target.Restorer) error {
 		}
 		switch r := o.Restoring(); {
 		case r != nil && r.Problem != nil:
-			return fmt.Sprintf("restoring waits: %s: %s", r.Problem.Reason, r.Problem.Message)
+			return fmt.Sprintf("restore is blocked: %s: %s", r.Problem.Reason, r.Problem.Message)
 		case r != nil:
 			return "restoring: " + p.text(r.Done, r.Total, o.At)
 		}
@@ -215,11 +215,11 @@ func awaitRestore(cmd *cobra.Command, s *session, t target.Restorer) error {
 		return err
 	}
 	if why != "" {
-		return fmt.Errorf("nothing is restored: %s\nDelete the new KVCluster before you try again: kubectl -n %s delete %s",
+		return fmt.Errorf("restore failed: %s\nDelete the new KVCluster before you try again: kubectl -n %s delete %s",
 			withCandidates(why, restored.Candidates), o.Namespace, o.Object)
 	}
 	fmt.Fprint(forPeople(cmd.OutOrStdout()), describeRestored(restored))
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s serves %s, after %s\n", t, units.Plural(o.Summarize().Keys, "key"), units.Duration(time.Since(began)))
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is ready with %s, after %s\n", t, units.Plural(o.Summarize().Keys, "key"), units.Duration(time.Since(began)))
 	return err
 }
 
@@ -243,10 +243,10 @@ func describeRestored(r *target.Restored) string {
 		fmt.Fprintf(&b, "The data is from backup %s, which records no KVCluster: check resources and storage.size.\n", r.Backup)
 	}
 	if len(r.ChangedSettings) > 0 {
-		fmt.Fprintf(&b, "These fields of the spec differ from the original's: %s.\n", strings.Join(r.ChangedSettings, ", "))
+		fmt.Fprintf(&b, "These spec fields differ from the original cluster: %s.\n", strings.Join(r.ChangedSettings, ", "))
 	}
 	if !r.MakesBackups {
-		b.WriteString("The new cluster makes no backups. If it is more than a trial, set spec.backup.\n")
+		b.WriteString("Backups are not enabled for the new cluster. Unless this is a test, set spec.backup.\n")
 	}
 	return b.String()
 }

@@ -44,7 +44,7 @@ func restoreFile(s *session) func(*cobra.Command, target.Target, []string) error
 		if err := r.run(cmd, file); err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s restored, %d left out because their time was over\n", r.written(), r.expired)
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s restored, %d skipped as expired\n", r.written(), r.expired)
 		return err
 	}
 }
@@ -68,7 +68,7 @@ func openRereadable(path string, in io.Reader) (_ *os.File, cleanUp func(), _ er
 	}
 	if _, err := io.Copy(file, in); err != nil {
 		cleanUp()
-		return nil, nil, fmt.Errorf("copy the input to a temporary file, to check it before writing: %w", err)
+		return nil, nil, fmt.Errorf("copy the input to a temporary file for validation: %w", err)
 	}
 	return file, cleanUp, nil
 }
@@ -124,9 +124,9 @@ func (r *restoring) run(cmd *cobra.Command, file io.ReadSeeker) error {
 	case err == nil:
 		return nil
 	case ctx.Err() != nil:
-		return fmt.Errorf("stopped: %s restored until then; run it again for all", r.written())
+		return fmt.Errorf("interrupted: %s restored so far; run the command again to restore the rest", r.written())
 	}
-	return fmt.Errorf("%w (%s restored until then)", err, r.written())
+	return fmt.Errorf("%w (%s restored so far)", err, r.written())
 }
 
 // each calls f for the wanted records, with the database that they go to.
@@ -140,7 +140,7 @@ func (r *restoring) each(ctx context.Context, file io.ReadSeeker, f func(*dumpfi
 		}
 		if r.database >= 0 && !record.Name.IsLibrary {
 			if record.Name.DB != 0 {
-				return record.Fail(errors.New("the file names the databases of its keys: restore it without --db"))
+				return record.Fail(errors.New("the file specifies the database of each key: restore it without --db"))
 			}
 			record.Name.DB = r.database
 		}
@@ -318,7 +318,7 @@ func (r *restoring) closeLoader() error {
 		return fmt.Errorf("restore streams: %w", err)
 	}
 	if refused := r.loader.Refused(); refused.Count > 0 {
-		return fmt.Errorf("the cluster refused %s", &refused)
+		return fmt.Errorf("the cluster rejected %s", &refused)
 	}
 	return nil
 }

@@ -23,14 +23,14 @@ type restoreFlags struct {
 }
 
 func (f *restoreFlags) register(flags *pflag.FlagSet, ownNodes bool) {
-	flags.Var(&f.from, "restore", "begin the new cluster with a backup that is here, as --backup has it. The number of nodes is free")
-	flags.StringVar(&f.cluster, "restore-cluster", "", "whose backups to restore if the location has several clusters: ID, NAME or NAMESPACE/NAME")
+	flags.Var(&f.from, "restore", "create the new cluster, with any number of nodes, from a backup in this location (same format as --backup)")
+	flags.StringVar(&f.cluster, "restore-cluster", "", "source cluster, if the location has backups of several: ID, NAME or NAMESPACE/NAME")
 	flags.BoolVar(&f.ifExists, "restore-if-exists", false, "start empty if the location has no backup yet (default: fail)")
 	flags.StringVar(&f.backup, "restore-backup", "", "name of the backup (default: the newest)")
-	flags.Var(&f.at, "restore-time", "go back to this moment: "+momentForms)
-	flags.BoolVar(&f.shift, "restore-shift-expiry", false, "let keys live on for as long as they had left then (default: they end when they would have)")
+	flags.Var(&f.at, "restore-time", "restore to this point in time: "+momentForms)
+	flags.BoolVar(&f.shift, "restore-shift-expiry", false, "give keys the TTL that they had left at the restore point (default: keep their original expiry times)")
 	if ownNodes {
-		flags.StringVar(&f.credentials, "restore-credentials", "", "what --backup-credentials is, for the place of --restore")
+		flags.StringVar(&f.credentials, "restore-credentials", "", "like --backup-credentials, for the --restore location")
 	}
 }
 
@@ -40,7 +40,7 @@ func (f *restoreFlags) restore(flags *pflag.FlagSet) (_ *localcluster.Restore, e
 		var lonely error
 		flags.Visit(func(given *pflag.Flag) {
 			if strings.HasPrefix(given.Name, "restore-") {
-				lonely = fmt.Errorf("--%s says nothing without --restore, which names the place of the backup", given.Name)
+				lonely = fmt.Errorf("--%s requires --restore, which sets the backup location", given.Name)
 			}
 		})
 		return nil, lonely

@@ -21,21 +21,21 @@ import (
 func newRestoreKeysCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore-keys --prefix P --at TIME",
-		Short: "Give keys what they held at an earlier moment",
-		Long: `Give the keys that begin with a prefix what they held at an earlier moment, from the cluster's own backups. Keys that are gone since come back, those that have changed are changed back, and those that came later stay. Clients are served meanwhile.
+		Short: "Restore keys to an earlier point in time",
+		Long: `Restore the keys with a given prefix to an earlier point in time, from the cluster's own backups. Keys deleted since then are recreated, modified keys are reverted, and keys created later are kept. The cluster keeps serving clients.
 
-It covers all databases unless --db is given, and streams with their consumer groups. With --prefix "" and without --db it restores the function libraries too.
+The command covers all databases unless --db is given, and includes the consumer groups of streams. With --prefix "" and without --db, it also restores function libraries.
 
-With --dry-run it lists what it would do, and does nothing.`,
+With --dry-run, it only lists the keys that it would restore.`,
 		Example: `  kvctl restore-keys --prefix cart: --at 14:03 --dry-run
   kvctl restore-keys --prefix cart: --at 14:03`,
 		Args: cobra.NoArgs,
 	}
 	r := &pastKeys{session: s}
 	flags := cmd.Flags()
-	flags.StringVar(&r.prefix, "prefix", "", `only keys that begin with this; "" means all`)
-	flags.StringVar(&r.when, "at", "", "the moment: "+pastForms)
-	flags.BoolVar(&r.dryRun, "dry-run", false, "list what would be restored, and change nothing")
+	flags.StringVar(&r.prefix, "prefix", "", `restore only keys with this prefix; "" means all keys`)
+	flags.StringVar(&r.when, "at", "", "point to restore to: "+pastForms)
+	flags.BoolVar(&r.dryRun, "dry-run", false, "list the keys that would be restored, without changing anything")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("prefix", s.prefixNames))
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("at", s.backupNames))
 	cobra.CheckErr(cmd.MarkFlagRequired("prefix"))
@@ -73,7 +73,7 @@ func (r *pastKeys) run(cmd *cobra.Command, t target.Target) error {
 	if done(); err != nil {
 		return err
 	}
-	done = showProgress(cmd.ErrOrStderr(), func() string { return "comparing with what is there now" })
+	done = showProgress(cmd.ErrOrStderr(), func() string { return "comparing with the current data" })
 	is, err := digest(cmd.Context(), r.session.newDumper(cmd, t, r.prefix, time.Time{}), io.Discard)
 	if done(); err != nil {
 		return err
@@ -81,17 +81,17 @@ func (r *pastKeys) run(cmd *cobra.Command, t target.Target) error {
 	gone, changed := r.keepDifferent(was, is)
 	at := utc(cluster.MillisOf(r.at))
 	if r.dryRun || len(was) == 0 {
-		fmt.Fprintf(r.out, "since %s, %s gone and %d changed; nothing was restored\n", at, units.Plural(gone, "key"), changed)
+		fmt.Fprintf(r.out, "since %s, %s deleted and %d changed; nothing was restored\n", at, units.Plural(gone, "key"), changed)
 	} else {
 		back := r.session.newRestoring(cmd, t)
 		back.only = was
 		if err := back.run(cmd, kept); err != nil {
 			return err
 		}
-		fmt.Fprintf(r.out, "%s as at %s again: %d had gone, %d had changed\n", back.written(), at, gone, changed)
+		fmt.Fprintf(r.out, "%s restored as of %s: %d had been deleted, %d changed\n", back.written(), at, gone, changed)
 	}
 	if err := then.incomplete(); err != nil {
-		return fmt.Errorf("these were not restored: %w", err)
+		return fmt.Errorf("some keys were not restored: %w", err)
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ func (r *pastKeys) keepDifferent(was, is dumpfile.Digests) (gone, changed int) {
 		switch {
 		case !there:
 			gone++
-			what = "gone   "
+			what = "deleted"
 		case has != was[name]:
 			changed++
 		default:

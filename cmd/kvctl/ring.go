@@ -14,12 +14,12 @@ import (
 func newRingCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "ring",
-		Short:   "Draw the hash ring: who leads what, and how keys are spread",
-		Long:    `Draw the hash ring: the virtual nodes of every node, who leads and holds each partition, and how the keys are spread; on the terminal, or as an SVG picture.`,
+		Short:   "Draw the hash ring, with leaders and key distribution",
+		Long:    `Draw the hash ring on the terminal or as an SVG image. It shows each node's virtual nodes, each partition's leader and replicas, and the distribution of keys.`,
 		Example: "  kvctl ring\n  kvctl ring --svg ring.svg",
 		Args:    cobra.NoArgs,
 	}
-	file := cmd.Flags().String("svg", "", "write a picture to this file instead; - prints it")
+	file := cmd.Flags().String("svg", "", "write an SVG image to this file instead; - means standard output")
 	out := outputFlag(cmd, "json", "yaml")
 	cmd.RunE = s.look(out, func(w io.Writer, o *target.Observation) error {
 		v := ringview.Of(o)

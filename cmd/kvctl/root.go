@@ -25,12 +25,12 @@ func newCommand(s *session) *cobra.Command {
 	root := newRoot()
 	if s.plugin {
 		root.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: s.name()}
-		root.Long = `Examine and change the KVClusters of a Kubernetes cluster.
+		root.Long = `Inspect and manage the KVClusters in a Kubernetes cluster.
 
-  kubectl kv -n shop status     how the cluster in the namespace shop is
-  kubectl kv -n shop doctor     what is wrong with it, and what to do
-  kubectl kv -n shop shell      work with it: put apple 123, get apple, help
-  kubectl kv -n shop ui         look at it in your browser`
+  kubectl kv -n shop status     show the cluster in namespace shop
+  kubectl kv -n shop doctor     diagnose problems and suggest fixes
+  kubectl kv -n shop shell      open a shell: put apple 123, get apple, help
+  kubectl kv -n shop ui         open the web console`
 	}
 	s.register(root.PersistentFlags())
 	root.PersistentPostRun = s.noteUnusedUser
@@ -46,12 +46,12 @@ func newCommand(s *session) *cobra.Command {
 // addClusterCommands adds the commands that the shell has too.
 func addClusterCommands(root *cobra.Command, s *session) {
 	addGroup(root, groupData, "Keys:", newDataCommands(s)...)
-	addGroup(root, groupLook, "Look at a cluster:", append(newLookCommands(s), newStatusCommand(s), newTopCommand(s), newWatchCommand(s), newPlanCommand(s), newRingCommand(s), newDoctorCommand(s), newUICommand(s))...)
-	addGroup(root, groupChange, "Change a cluster:", s.attended(newChangeCommands(s))...)
+	addGroup(root, groupLook, "Inspect a cluster:", append(newLookCommands(s), newStatusCommand(s), newTopCommand(s), newWatchCommand(s), newPlanCommand(s), newRingCommand(s), newDoctorCommand(s), newUICommand(s))...)
+	addGroup(root, groupChange, "Scale a cluster:", s.attended(newChangeCommands(s))...)
 	addGroup(root, groupBackup, "Backups:", newBackupCommand(s))
 	addGroup(root, groupUsers, "Users:", newUserCommand(s), newACLCommand(s))
-	addGroup(root, groupKeep, "Keep a KVCluster in Kubernetes:", newKeepCommands(s)...)
-	addGroup(root, groupLoad, "Measure and examine:", newBenchCommand(s), newWALCommand())
+	addGroup(root, groupKeep, "Maintenance (Kubernetes only):", newKeepCommands(s)...)
+	addGroup(root, groupLoad, "Benchmarking and debugging:", newBenchCommand(s), newWALCommand())
 }
 
 func addGroup(root *cobra.Command, id, title string, commands ...*cobra.Command) {
@@ -65,14 +65,14 @@ func addGroup(root *cobra.Command, id, title string, commands ...*cobra.Command)
 func newRoot() *cobra.Command {
 	return &cobra.Command{
 		Use:   "kvctl",
-		Short: "Run, examine and change ringkv clusters",
-		Long: `Run, examine and change ringkv clusters, on this machine and in Kubernetes.
+		Short: "Run, inspect and manage ringkv clusters",
+		Long: `Run, inspect and manage ringkv clusters, locally and in Kubernetes.
 
-New here? Start a cluster, then use it from a second terminal:
+To get started, run a cluster, then use it from a second terminal:
 
-  kvctl local             a cluster of three nodes, until Ctrl-C
-  kvctl shell             work with it: put apple 123, get apple, help
-  kvctl demo              see in a minute what a cluster survives`,
+  kvctl local             run a three-node cluster until Ctrl-C
+  kvctl shell             open a shell: put apple 123, get apple, help
+  kvctl demo              watch a one-minute demo of scaling and failover`,
 		Version:       version.OfProgram(),
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -82,7 +82,7 @@ New here? Start a cluster, then use it from a second terminal:
 func newVersionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
-		Short: "Print the version of this build",
+		Short: "Print the kvctl version",
 		Args:  cobra.NoArgs,
 		Run:   func(cmd *cobra.Command, _ []string) { fmt.Fprintln(cmd.OutOrStdout(), "kvctl", version.OfProgram()) },
 	}

@@ -38,14 +38,14 @@ const defaultDir = "ringkv-data"
 // register adds the flags that all commands have: most choose the cluster.
 func (s *session) register(flags *pflag.FlagSet) {
 	s.flags = flags
-	flags.StringVar(&s.dir, "dir", defaultDir, "folder of the local cluster")
-	flags.StringVarP(&s.kube.Namespace, "namespace", "n", "", "Kubernetes: namespace of the KVCluster (default: that of the context)")
+	flags.StringVar(&s.dir, "dir", defaultDir, "directory of the local cluster")
+	flags.StringVarP(&s.kube.Namespace, "namespace", "n", "", "Kubernetes: namespace of the KVCluster (default: from the kubeconfig context)")
 	flags.StringVar(&s.kube.Name, "cluster", "", "Kubernetes: name of the KVCluster (default: the only one in the namespace)")
-	flags.StringVar(&s.kube.Kubeconfig, "kubeconfig", "", "Kubernetes: kubeconfig file (default: as kubectl finds it)")
-	flags.StringVar(&s.kube.Context, "context", "", "Kubernetes: context of the kubeconfig (default: the current one)")
+	flags.StringVar(&s.kube.Kubeconfig, "kubeconfig", "", "Kubernetes: kubeconfig file (default: the same as kubectl)")
+	flags.StringVar(&s.kube.Context, "context", "", "Kubernetes: kubeconfig context (default: the current context)")
 	s.identity.register(flags)
 	s.color = choice{"auto", []string{"auto", "always", "never"}}
-	flags.Var(&s.color, "color", "colours: always, never, or auto: on terminals, unless NO_COLOR or CLICOLOR=0 is set")
+	flags.Var(&s.color, "color", "when to use color: always, never or auto (on terminals, unless NO_COLOR or CLICOLOR=0 is set)")
 }
 
 // name is what the program is called by who runs it.
@@ -73,7 +73,7 @@ func (s *session) target(ctx context.Context) (target.Target, error) {
 	case !s.inKubernetes():
 		s.open = target.NewLocal(s.dir)
 	case s.flags.Changed("dir"):
-		return nil, usageError{errors.New("--dir is for local clusters, --namespace, --cluster, --kubeconfig and --context for those in Kubernetes: choose one")}
+		return nil, usageError{errors.New("--dir selects a local cluster and cannot be combined with --namespace, --cluster, --kubeconfig or --context")}
 	default:
 		done := showProgress(os.Stderr, func() string { return "finding the cluster in Kubernetes" })
 		c, err := kube.Open(ctx, s.kube)
@@ -127,7 +127,7 @@ func (s *session) observe(ctx context.Context) (*target.Observation, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer showProgress(os.Stderr, func() string { return "asking " + t.String() })()
+	defer showProgress(os.Stderr, func() string { return "contacting " + t.String() })()
 	return t.Observe(ctx)
 }
 

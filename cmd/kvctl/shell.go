@@ -27,14 +27,14 @@ import (
 func newShellCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "shell",
-		Short: "Work with a cluster interactively, with history and completion",
-		Long: `Work with a cluster interactively, with history and completion.
+		Short: "Open an interactive shell with history and completion",
+		Long: `Open an interactive shell with history and completion.
 
-Type the commands of kvctl without "kvctl" in front: "help" lists them. Everything else goes to the cluster as a Redis command, so "SET apple 123" works as in redis-cli; names in capitals always do.
+Type kvctl commands without the leading "kvctl"; "help" lists them. Anything else is sent to the cluster as a Redis command, so "SET apple 123" works as in redis-cli. Uppercase command names are always treated as Redis commands.
 
-Tab completes commands, flags, nodes and keys; after a Redis command, press it twice to see the arguments. Ctrl-R searches the history, Ctrl-C stops the running command, "exit" or Ctrl-D leaves the shell. Commands with passwords are not kept in the history.
+Tab completes commands, flags, nodes and keys. After a Redis command, press Tab twice to see its arguments. Ctrl-R searches the history, Ctrl-C stops the running command, and "exit" or Ctrl-D leaves the shell. Commands that contain passwords are not saved in the history.
 
-Put words with spaces in quotes. In double quotes, \n, \x00 and the like stand for any byte. From a pipe or a file, the shell runs one command per line and exits with 1 if any of them failed.`,
+Quote arguments that contain spaces. Double quotes support escapes such as \n and \x00. When reading from a pipe or a file, the shell runs one command per line and exits with 1 if any of them failed.`,
 		Example: `  kvctl shell
   printf 'put apple 123\nget apple\n' | kvctl shell`,
 		Args: cobra.NoArgs,
@@ -104,13 +104,13 @@ func historyFile() string {
 // line gets new ones.
 func (s *session) lineCommand(out, errOut io.Writer) *cobra.Command {
 	root := newRoot()
-	root.Use, root.Short, root.Long, root.Version = "shell", "The commands of the shell", "", ""
+	root.Use, root.Short, root.Long, root.Version = "shell", "Shell commands", "", ""
 	root.CompletionOptions.DisableDefaultCmd = true
 	addClusterCommands(root, s)
 	root.AddCommand(&cobra.Command{
 		Use:     "exit",
 		Aliases: []string{"quit"},
-		Short:   "End the shell; the cluster goes on",
+		Short:   "Exit the shell; the cluster keeps running",
 		Args:    cobra.NoArgs,
 		RunE:    func(*cobra.Command, []string) error { return shell.ErrExit },
 	})
@@ -127,7 +127,7 @@ type commandsFollow struct{}
 
 // Read implements io.Reader.
 func (commandsFollow) Read([]byte) (int, error) {
-	return 0, errors.New("the shell reads commands from the standard input: use --file, or -- before a dash that is the value")
+	return 0, errors.New("the shell is reading commands from standard input: use --file, or put -- before a dash that is the value")
 }
 
 // hasPassword tells whether a line must not be kept: whether some part of it is a Redis
@@ -178,7 +178,7 @@ func (s *session) runRedisLine(ctx context.Context, root *cobra.Command, words [
 		if similar := root.SuggestionsFor(words[0]); len(similar) > 0 {
 			return fmt.Errorf("unknown command %q: did you mean %s?", words[0], strings.Join(similar, " or "))
 		}
-		return fmt.Errorf("unknown command %q: neither the shell nor the cluster has it; help lists those of the shell", words[0])
+		return fmt.Errorf("unknown command %q: it is neither a shell command nor a Redis command; help lists the shell commands", words[0])
 	}
 	printReply(out, words, reply)
 	if answered {

@@ -18,8 +18,8 @@ func newLookCommands(s *session) []*cobra.Command {
 	show := &cobra.Command{
 		Use:     "show",
 		Aliases: []string{"nodes"},
-		Short:   "List the nodes: state, address, leaders, copies, keys",
-		Long:    `List the nodes. KEYS and DATA are what each node holds, and every key is on several nodes: for totals see kvctl stats.`,
+		Short:   "List nodes with their state, address, leaders, replicas and keys",
+		Long:    `List the nodes. KEYS and DATA are per node, so a key is counted once for each replica. For cluster totals, see kvctl stats.`,
 		Args:    cobra.NoArgs,
 	}
 	showOutput := outputFlag(show, "wide", "json", "yaml")
@@ -32,7 +32,7 @@ func newLookCommands(s *session) []*cobra.Command {
 	})
 	stats := &cobra.Command{
 		Use:   "stats",
-		Short: "Print the totals of the whole cluster",
+		Short: "Print cluster-wide totals",
 		Args:  cobra.NoArgs,
 	}
 	statsOutput := outputFlag(stats, "json", "yaml")
@@ -54,7 +54,7 @@ func printNodes(out io.Writer, s *target.Summary, wide bool) error {
 		}
 		t.add(append(cells, problem)...)
 	}
-	row([]string{"NODE", "STATE", "REDIS", "LEADERS", "COPIES", "KEYS", "DATA"},
+	row([]string{"NODE", "STATE", "REDIS", "LEADERS", "REPLICAS", "KEYS", "DATA"},
 		[]string{"ZONE", "PEER", "METRICS", "PID", "RESTARTS", "LOG", "DISK FREE", "MEMORY", "LAG", "VERSION", "ID"}, "PROBLEM")
 	for _, n := range s.Nodes {
 		row([]string{n.Name, n.State, n.RESP, strconv.Itoa(n.Leaders), strconv.Itoa(n.Replicas), units.Count(n.Keys), units.Bytes(n.Bytes)},
@@ -90,15 +90,15 @@ func printStats(out io.Writer, s *target.Summary) error {
 	row("nodes", "%d, %d up", len(s.Nodes), up)
 	row("partitions", "%d", s.Partitions)
 	if s.Databases == ring.Whole {
-		row("databases", "all whole, each in one partition")
+		row("databases", "Whole (one partition each)")
 	}
 	row("replication factor", "%d", s.ReplicationFactor)
 	row("available", "%t", s.Available)
-	row("as wanted", "%t", s.Settled)
-	row("moves", "%d of %d made", s.MovesDone, s.MovesTotal)
+	row("settled", "%t", s.Settled)
+	row("moves", "%d of %d done", s.MovesDone, s.MovesTotal)
 	row("keys", "%d", s.Keys)
-	row("copies of keys", "%d, %d on average per node", copies, average)
-	row("data", "%s, %s in all copies", units.Bytes(s.Bytes), units.Bytes(bytes))
+	row("keys in replicas", "%d, %d on average per node", copies, average)
+	row("data", "%s, %s across all replicas", units.Bytes(s.Bytes), units.Bytes(bytes))
 	row("logs", "%s on disk", units.Bytes(log))
 	return t.Flush()
 }

@@ -18,14 +18,12 @@ import (
 func newStatusCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show the whole cluster on one screen",
-		Long: `Show the whole cluster on one screen: which nodes are up, who leads how much, how
-the keys are spread, how far copies are behind, and how far moves are.
+		Short: "Show an overview of the cluster",
+		Long: `Show an overview of the cluster: node health, leaders, key distribution, replication lag and rebalancing progress.
 
-COPIES are those of partitions, LOG is what the node's log takes on its disk, FREE what
-is left there, and BEHIND how many log entries its slowest copy lacks.
+LEADERS and REPLICAS count partitions. LOG is the size of the node's write-ahead log, FREE is its free disk space, and LAG is the number of log entries by which its slowest replica is behind.
 
-With -o json and yaml it prints what show prints.`,
+With -o json or -o yaml, the output is the same as that of show.`,
 		Args: cobra.NoArgs,
 	}
 	out := outputFlag(cmd, "json", "yaml")
@@ -42,8 +40,8 @@ With -o json and yaml it prints what show prints.`,
 
 func printStatus(w io.Writer, s *target.Summary) error {
 	up := nodesUp(s)
-	fmt.Fprintf(w, "%s: %d of %s up, %s, %s of every key\n", s.Cluster, up, units.Plural(len(s.Nodes), "node"),
-		units.Plural(s.Partitions, "partition"), units.Plural(s.ReplicationFactor, "copy"))
+	fmt.Fprintf(w, "%s: %d of %s up, %s, %s each\n", s.Cluster, up, units.Plural(len(s.Nodes), "node"),
+		units.Plural(s.Partitions, "partition"), units.Plural(s.ReplicationFactor, "replica"))
 	for _, line := range stateLines(s) {
 		fmt.Fprintln(w, line)
 	}
@@ -58,7 +56,7 @@ func printStatus(w io.Writer, s *target.Summary) error {
 			fmt.Fprintf(w, "%s: %s\n", n.Name, n.Problem)
 		}
 	}
-	_, err := fmt.Fprintf(w, "\n%s, %s; every key counted once\n", units.Plural(s.Keys, "key"), units.Bytes(s.Bytes))
+	_, err := fmt.Fprintf(w, "\n%s, %s, not counting replication\n", units.Plural(s.Keys, "key"), units.Bytes(s.Bytes))
 	return err
 }
 
@@ -89,7 +87,7 @@ func nodeTable(s *target.Summary) string {
 func nodeColumns(s *target.Summary, gap, barWidth int) string {
 	var b strings.Builder
 	t := tabwriter.NewWriter(&b, 0, 0, gap, ' ', 0)
-	fmt.Fprintln(t, "NODE\tSTATE\tLEADS\tCOPIES\tKEYS\tDATA\tSHARE\tLOG\tFREE\tBEHIND")
+	fmt.Fprintln(t, "NODE\tSTATE\tLEADERS\tREPLICAS\tKEYS\tDATA\tSHARE\tLOG\tFREE\tLAG")
 	var all uint64
 	for _, n := range s.Nodes {
 		all += n.Bytes
@@ -120,37 +118,37 @@ func dense(n uint64) string {
 func stateLines(s *target.Summary) (lines []string) {
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	if r := s.Restore; r != nil {
-		add("restoring: %s; nobody is served before all is there", new(pace).text(r.Done, r.Total, s.ObservedAt))
+		add("restoring: %s; clients are served once the restore completes", new(pace).text(r.Done, r.Total, s.ObservedAt))
 		if r.Problem != nil {
-			add("it waits: %s: %s", r.Problem.Reason, r.Problem.Message)
+			add("restore is blocked: %s: %s", r.Problem.Reason, r.Problem.Message)
 		}
 	}
 	switch {
 	case s.Stopped && nodesUp(s) > 0:
-		add("stopping, as wished: the data stays on the volumes")
+		add("stopping as requested: the data is kept on the volumes")
 	case s.Stopped:
-		add("stopped, as wished: no node runs, and the data stays on the volumes")
+		add("stopped as requested: no nodes are running, and the data is kept on the volumes")
 	case s.ClusterID == "":
-		add("starting: a new cluster begins when all its nodes answer")
+		add("starting: waiting for all nodes of the new cluster to respond")
 	case s.Leaderless > 0:
 		add("%s no leader right now", have(s.Leaderless))
 	case !s.Available:
-		add("not every node can serve every key right now")
+		add("some nodes cannot serve all keys right now")
 	case s.Settled && slices.ContainsFunc(s.Nodes, func(n target.NodeSummary) bool { return n.Problem != "" }):
-		add("all copies are in place, but not all is well: the command doctor says what to do")
+		add("all replicas are in place, but some nodes report problems: run the doctor command")
 	case s.Settled:
-		add("all is as wanted")
+		add("healthy and balanced")
 	}
 	if s.Incomplete > 0 && !s.Stopped && s.ClusterID != "" {
-		add("%s fewer than %d good copies", have(s.Incomplete), s.ReplicationFactor)
+		add("%s fewer than %d healthy replicas", have(s.Incomplete), s.ReplicationFactor)
 	}
 	switch {
 	case s.MovesDone < s.MovesTotal:
-		add("moving: %s", progressLine(s))
+		add("rebalancing: %s", progressLine(s))
 	case !s.Settled && len(s.Notes) > 0:
 		add("%s", s.Notes[0])
 	case !s.Settled && len(lines) == 0 && len(s.Blocked) == 0:
-		add("not all is as wanted yet: the coordinator looks again")
+		add("not in the desired state yet: the coordinator is reconciling")
 	}
 	for _, b := range s.Blocked {
 		if strings.HasPrefix(b, "NodesDown: ") && nodesUp(s) < len(s.Nodes) {
@@ -165,7 +163,7 @@ func stateLines(s *target.Summary) (lines []string) {
 		}
 	}
 	if s.Stale != "" {
-		add("%s: nothing is changed or repaired until then; %s", s.Stale, s.Remedy)
+		add("%s: changes and repairs are on hold; %s", s.Stale, s.Remedy)
 	}
 	return lines
 }
@@ -181,7 +179,7 @@ func have(partitions int) string {
 // progressLine is a bar with its figures.
 func progressLine(s *target.Summary) string {
 	done := float64(s.MovesDone) / float64(max(s.MovesTotal, 1))
-	text := fmt.Sprintf("%s %3.0f%%  %d of %d copies", bar(done, 10), 100*done, s.MovesDone, s.MovesTotal)
+	text := fmt.Sprintf("%s %3.0f%%  %d of %d replicas", bar(done, 10), 100*done, s.MovesDone, s.MovesTotal)
 	if s.BytesTotal > 0 {
 		text += fmt.Sprintf(", %s of %s", units.Bytes(s.BytesDone), units.Bytes(s.BytesTotal))
 	}

@@ -24,24 +24,24 @@ import (
 func newTopCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "top",
-		Short: "Show what the nodes are doing, updated every second",
-		Long: `Show what the nodes are doing, updated every second until Ctrl-C: commands and how long they take, syncs of the log, traffic.
+		Short: "Show live node activity",
+		Long: `Show node activity, updated every second until Ctrl-C: command rates and latency, log syncs and network traffic.
 
-Times come from histograms: each is the upper end of its bucket. Where there is no terminal, it prints once.
+Latencies come from histograms, and each is the upper bound of its bucket. If the output is not a terminal, the command prints once.
 
-With --keys it shows which keys clients use most instead. The nodes count one command of 64, over 10 to 20 seconds, so the rates are estimates.`,
+With --keys, show the hottest keys instead. The nodes sample 1 in 64 commands over 10 to 20 seconds, so the rates are estimates.`,
 		Args: cobra.NoArgs,
 	}
 	interval := durationFlag(cmd.Flags(), "interval", time.Second, "time between updates")
 	count := cmd.Flags().Int("count", 0, "number of updates; 0 means until Ctrl-C")
-	keys := cmd.Flags().Bool("keys", false, "show the keys that clients use most")
+	keys := cmd.Flags().Bool("keys", false, "show the most frequently accessed keys")
 	out := outputFlag(cmd, "json")
 	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, _ []string) error {
 		if err := out.check(); err != nil {
 			return err
 		}
 		if *interval <= 0 || *count < 0 {
-			return usageError{fmt.Errorf("--interval %s --count %d: want positive ones", *interval, *count)}
+			return usageError{fmt.Errorf("--interval %s --count %d: both must be positive", *interval, *count)}
 		}
 		if *keys {
 			if *count == 0 && !isTerminal(cmd.OutOrStdout()) {
@@ -172,7 +172,7 @@ func (v *topView) show(w io.Writer, o *target.Observation, live bool) error {
 	}
 	fmt.Fprintln(&b)
 	t := &table{right: true}
-	t.add("NODE", "STATE", "LEADS", "CLIENTS", "READS/s", "WRITES/s", "ERRORS/s", "P50", "P99", "SYNCS/s", "SYNC", "LOG/s", "IN/s", "OUT/s", "DATA", "BEHIND")
+	t.add("NODE", "STATE", "LEADERS", "CLIENTS", "READS/s", "WRITES/s", "ERRORS/s", "P50", "P99", "SYNCS/s", "SYNC", "LOG/s", "IN/s", "OUT/s", "DATA", "LAG")
 	var total nodemetrics.Rates
 	for _, n := range s.Nodes {
 		figures := slices.Repeat([]string{"-"}, 11)

@@ -115,10 +115,10 @@ func showHotKeys(w io.Writer, keys []hotRow, silent []string) error {
 	}
 	if len(keys) == 0 {
 		screen.Reset()
-		fmt.Fprintln(&screen, "no key was used often in the last seconds")
+		fmt.Fprintln(&screen, "no hot keys in the last few seconds")
 	}
 	if len(silent) > 0 {
-		fmt.Fprintf(&screen, "without the clients of %s: no answer, or an older build\n", strings.Join(silent, ", "))
+		fmt.Fprintf(&screen, "clients of %s are not included: no response, or an older version\n", strings.Join(silent, ", "))
 	}
 	return redraw(w, screen.String(), canDraw(w))
 }

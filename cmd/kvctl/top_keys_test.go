@@ -19,5 +19,5 @@ func TestHotKeysOfAllNodesAreAddedUp(t *testing.T) {
 	var b strings.Builder
 	require.NoError(t, showHotKeys(&b, rows, []string{"n2"}))
 	require.Equal(t, "DB  READS/s  WRITES/s  KEY\n0         1     1,030  b\n3        60         0  a\n0        50         0  a\n"+
-		"without the clients of n2: no answer, or an older build\n", b.String())
+		"clients of n2 are not included: no response, or an older version\n", b.String())
 }

@@ -23,15 +23,15 @@ func newUICommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "ui",
 		Aliases: []string{"console"},
-		Short:   "Open the console of the cluster in your browser",
-		Long: `Open the console of the cluster in your browser, and print its address.
+		Short:   "Open the web console in your browser",
+		Long: `Open the cluster's web console in your browser and print its URL.
 
-For a KVCluster in Kubernetes it keeps a way to the nodes open until you press Ctrl-C. The address stays the same while pods come and go, and only this machine can use it.`,
+In Kubernetes, the command forwards a local port to the nodes until you press Ctrl-C. The URL stays the same when pods are replaced, and is reachable only from this machine.`,
 		Example: "  kvctl ui\n  kubectl kv -n shop ui --no-browser --port 8080",
 		Args:    cobra.NoArgs,
 	}
-	noBrowser := cmd.Flags().Bool("no-browser", false, "only print the address")
-	port := cmd.Flags().Uint16("port", 0, "Kubernetes: port on this machine (default: any that is free)")
+	noBrowser := cmd.Flags().Bool("no-browser", false, "print the URL without opening a browser")
+	port := cmd.Flags().Uint16("port", 0, "Kubernetes: local port (default: any free port)")
 	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, _ []string) error {
 		address, err := httpAddress(cmd.Context(), t, 0)
 		if err != nil {
@@ -51,15 +51,15 @@ For a KVCluster in Kubernetes it keeps a way to the nodes open until you press C
 			return err
 		}
 		if !*noBrowser && browse(url) != nil {
-			fmt.Fprintln(cmd.ErrOrStderr(), "No browser can be started here: open the address in yours.")
+			fmt.Fprintln(cmd.ErrOrStderr(), "Could not start a browser. Open the URL manually.")
 		}
 		if keeper, ok := t.(target.PasswordKeeper); ok {
 			if show := keeper.PasswordCommand(cmd.Context()); show != "" {
-				fmt.Fprintln(cmd.ErrOrStderr(), "It asks for a login. This prints the password of the user default:\n  "+show)
+				fmt.Fprintln(cmd.ErrOrStderr(), "The console requires a login. To print the password of the default user, run:\n  "+show)
 			}
 		}
 		if s.inKubernetes() {
-			fmt.Fprintln(cmd.ErrOrStderr(), "Keep this running while you use the console; Ctrl-C ends it.")
+			fmt.Fprintln(cmd.ErrOrStderr(), "Keep this command running while you use the console. Press Ctrl-C to stop.")
 		}
 		return wait()
 	})
@@ -131,7 +131,7 @@ func browse(url string) error {
 		program = cmp.Or(program, "open")
 	default:
 		if program == "" && os.Getenv("DISPLAY") == "" && os.Getenv("WAYLAND_DISPLAY") == "" {
-			return errors.New("there is no screen")
+			return errors.New("no display is available")
 		}
 		program = cmp.Or(program, "xdg-open")
 	}

@@ -18,7 +18,7 @@ func unattended(o *target.Observation) error {
 
 // errRecorded is what becomes of a wish then.
 func errRecorded(away error) error {
-	return fmt.Errorf("%w: the wish is recorded, and nothing happens until that is mended", away)
+	return fmt.Errorf("%w: the change is recorded, but will not be applied until this is fixed", away)
 }
 
 // attended makes changing commands say when nobody is there to carry the change out,

@@ -27,12 +27,12 @@ var ordinaryRules = []string{"~*", "&*", "+@all", "-@admin"}
 func newUserCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "user",
-		Short: "Say who may use the cluster, and for what",
-		Long: `Say who may use the cluster, and for what. A change is in force on all nodes when the command returns.
+		Short: "Manage users and their permissions",
+		Long: `Manage users and their permissions. Changes are applied on all nodes before the command returns.
 
-Rules are those of Redis' ACL SETUSER: ~cart:* allows keys that begin with cart:, %R~price:* only to read them, +@read and -flushall allow and forbid commands. Put them in quotes, and write -- before a rule such as -flushall.
+Rules use the syntax of Redis ACL SETUSER: ~cart:* allows keys with the prefix cart:, %R~price:* allows read-only access, and +@read and -flushall allow and deny commands. Quote the rules, and put -- before a rule that starts with a dash, such as -flushall.
 
-The first password of the user default closes the cluster: from then on everybody has to log in.`,
+Setting the first password of the default user enables authentication: from then on, all clients must log in.`,
 		Example: `  kvctl user add shop '~cart:*' +@read +@write +@connection -@dangerous
   kvctl user list`,
 	}
@@ -82,7 +82,7 @@ func parseUser(line string) (userInfo, bool) {
 }
 
 func newUserListCommand(s *session) *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "List the users and their rules", Args: cobra.NoArgs}
+	cmd := &cobra.Command{Use: "list", Short: "List users and their rules", Args: cobra.NoArgs}
 	out := outputFlag(cmd, "json", "yaml")
 	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, _ []string) error {
 		if err := out.check(); err != nil {
@@ -125,24 +125,24 @@ func newUserListCommand(s *session) *cobra.Command {
 // noPasswords refuses rules with passwords.
 func noPasswords(rules []string) error {
 	if slices.ContainsFunc(rules, func(r string) bool { return r != "" && strings.ContainsRune("<>#!", rune(r[0])) }) {
-		return usageError{errors.New("a password on a command line can be seen by others: kvctl makes one itself; to give your own, type ACL SETUSER in kvctl shell")}
+		return usageError{errors.New("passwords on the command line are visible to other users, so kvctl generates one; to set your own, run ACL SETUSER in kvctl shell")}
 	}
 	return nil
 }
 
 // handOut prints a new secret, and nothing else to the standard output.
 func handOut(cmd *cobra.Command, what, secret string) {
-	fmt.Fprintf(cmd.ErrOrStderr(), "%s. It is shown only now:\n", what)
+	fmt.Fprintf(cmd.ErrOrStderr(), "%s (shown only once):\n", what)
 	fmt.Fprintln(cmd.OutOrStdout(), secret)
 }
 
 func newUserAddCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "add NAME [RULE...]",
-		Short: "Add a user, and print the password",
-		Long: `Add a user, and print the password, which is random. Without rules the user may do everything but administration: ` + strings.Join(ordinaryRules, " ") + `.
+		Short: "Add a user and print its password",
+		Long: `Add a user and print its randomly generated password. Without rules, the user can run all commands except administrative ones: ` + strings.Join(ordinaryRules, " ") + `.
 
-The password alone goes to the standard output, so a script can keep it: kvctl user add shop >password`,
+Only the password is written to standard output, so a script can capture it: kvctl user add shop >password`,
 		Example: `  kvctl user add shop
   kvctl user add reports '%R~*' +@read +@connection -@admin`,
 		Args: cobra.MinimumNArgs(1),
@@ -157,14 +157,14 @@ The password alone goes to the standard output, so a script can keep it: kvctl u
 			if there, err := s.acl(cmd.Context(), t, "ACL", "GETUSER", name); err != nil {
 				return err
 			} else if !there.Null {
-				return fmt.Errorf("there is a user %s already: %suser set changes the rules", printable(name), s.program(cmd))
+				return fmt.Errorf("user %s already exists: change its rules with %suser set", printable(name), s.program(cmd))
 			}
 			password := rand.Text()
 			if _, err := s.acl(cmd.Context(), t, slices.Concat([]string{"ACL", "SETUSER", name, "reset", "on", ">" + password}, rules)...); err != nil {
 				return err
 			}
 			warnOfAdminRights(cmd.ErrOrStderr(), s.program(cmd), name, rules)
-			handOut(cmd, "The password of "+printable(name), password)
+			handOut(cmd, "Password for "+printable(name), password)
 			return nil
 		}),
 	}
@@ -174,8 +174,8 @@ func newUserSetCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:               "set NAME RULE...",
 		ValidArgsFunction: only(s.userNames),
-		Short:             "Change the rules of a user",
-		Long:              `Change the rules of a user: each is added to those that there are. "resetkeys" and "-@all" begin anew with keys and commands, "off" ends all logins.`,
+		Short:             "Change a user's rules",
+		Long:              `Change a user's rules. Each rule is added to the existing ones. "resetkeys" clears the key patterns, "-@all" revokes all commands, and "off" disables the user.`,
 		Example: `  kvctl user set shop '~stock:*'
   kvctl user set shop off`,
 		Args: cobra.MinimumNArgs(2),
@@ -196,12 +196,12 @@ func newUserDeleteCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:               "delete NAME",
 		ValidArgsFunction: only(s.userNames),
-		Short:             "Delete a user, and end his connections",
+		Short:             "Delete a user and close its connections",
 		Args:              cobra.ExactArgs(1),
 		RunE: s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
 			reply, err := s.acl(cmd.Context(), t, "ACL", "DELUSER", args[0])
 			if err == nil && string(reply.Text) == "0" {
-				err = fmt.Errorf("there is no user %s", printable(args[0]))
+				err = fmt.Errorf("user %s not found", printable(args[0]))
 			}
 			return err
 		}),
@@ -212,17 +212,17 @@ func newUserRotateCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "rotate NAME",
 		ValidArgsFunction: only(s.userNames),
-		Short:             "Give a user a new password beside the old one",
-		Long: `Give a user a new password beside the old one, and print it. Both are right, so applications can change over one after the other.
+		Short:             "Rotate a user's password",
+		Long: `Add a new password for a user and print it. The old password stays valid, so applications can switch one at a time.
 
-When all have, end the old ones with --finish. "kvctl user list" says which clients are connected with an old one. It reads the password that stays from the standard input. All others end, tokens as well. Open connections stay: "kvctl user kick" ends them.
+"kvctl user list" shows which clients are still connected with an old password. When all have switched, run this command with --finish. It reads the password to keep from standard input and revokes all others, including tokens. Open connections are not closed; use "kvctl user kick" for that.
 
-In Kubernetes, the passwords of the user default and of KVUsers are in Secrets: there it changes the Secret, prints no password and reads none.`,
+In Kubernetes, the passwords of the default user and of KVUsers are stored in Secrets. For these users, the command updates the Secret and neither prints nor reads a password.`,
 		Example: `  kvctl user rotate shop >password
   kvctl user rotate shop --finish <password`,
 		Args: cobra.ExactArgs(1),
 	}
-	finish := cmd.Flags().Bool("finish", false, "end all passwords but the one on the standard input")
+	finish := cmd.Flags().Bool("finish", false, "revoke all passwords except the one on standard input")
 	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
 		if done, err := s.rotateThere(cmd, t, args[0], *finish); done || err != nil {
 			return err
@@ -240,13 +240,13 @@ In Kubernetes, the passwords of the user default and of KVUsers are in Secrets: 
 		}
 		if own, ok := t.(*target.Local); ok && args[0] == access.DefaultName {
 			if err := own.KeepPassword(password); err != nil {
-				return fmt.Errorf("the password is in force, and could not be written into the cluster's folder: %w", err)
+				return fmt.Errorf("the password was changed, but could not be saved in the cluster's directory: %w", err)
 			}
 		}
 		s.found = nil // it may be this session's own
-		what := "The new password of " + printable(args[0]) + ", beside the old one"
+		what := "New password for " + printable(args[0]) + ", in addition to the old one"
 		if len(had) == 0 {
-			what = "The first password of " + printable(args[0]) + ", who could do without until now"
+			what = "First password for " + printable(args[0]) + ", which needed none until now"
 		}
 		handOut(cmd, what, password)
 		return nil
@@ -270,11 +270,11 @@ func (s *session) rotateThere(cmd *cobra.Command, t target.Target, name string, 
 	}
 	w := forPeople(cmd.OutOrStdout())
 	if finish {
-		fmt.Fprintf(w, "%s has only the new password now. The old one ends within a minute\n", where)
+		fmt.Fprintf(w, "%s now has only the new password. The old one is revoked within a minute\n", where)
 		return true, s.tellOldLogins(cmd.Context(), w, t, name)
 	}
-	fmt.Fprintf(w, "%s has a new password, which is right within a minute. So is the old one.\n", where)
-	fmt.Fprintf(w, "When all applications have read it again: %suser rotate %s --finish\n", s.program(cmd), name)
+	fmt.Fprintf(w, "%s has a new password, which takes effect within a minute. The old one remains valid.\n", where)
+	fmt.Fprintf(w, "When all applications have reloaded it, run: %suser rotate %s --finish\n", s.program(cmd), name)
 	return true, nil
 }
 
@@ -287,7 +287,7 @@ func (s *session) finishRotation(cmd *cobra.Command, t target.Target, name strin
 	sum := sha256.Sum256([]byte(strings.TrimRight(text, "\r\n")))
 	stays := hex.EncodeToString(sum[:])
 	if !slices.Contains(had, stays) {
-		return fmt.Errorf("what came from the standard input is no password of %s: nothing was changed", printable(name))
+		return fmt.Errorf("standard input does not contain a valid password for %s: nothing was changed", printable(name))
 	}
 	words := []string{"ACL", "SETUSER", name}
 	for _, hash := range had {
@@ -299,7 +299,7 @@ func (s *session) finishRotation(cmd *cobra.Command, t target.Target, name strin
 		return err
 	}
 	w := forPeople(cmd.OutOrStdout())
-	fmt.Fprintf(w, "%s ended\n", units.Plural(len(had)-1, "password"))
+	fmt.Fprintf(w, "%s revoked\n", units.Plural(len(had)-1, "password"))
 	return s.tellOldLogins(cmd.Context(), w, t, name)
 }
 
@@ -310,7 +310,7 @@ func (s *session) passwordsOf(ctx context.Context, t target.Target, name string)
 		return nil, err
 	}
 	if reply.Null {
-		return nil, fmt.Errorf("there is no user %s", printable(name))
+		return nil, fmt.Errorf("user %s not found", printable(name))
 	}
 	for i := 0; i+1 < len(reply.Elements); i += 2 {
 		if string(reply.Elements[i].Text) == "passwords" {
@@ -326,8 +326,8 @@ func newUserTokenCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:               "token NAME",
 		ValidArgsFunction: only(s.userNames),
-		Short:             "Print a new token for HTTP and gRPC clients",
-		Long:              `Print a new token for clients that send "Authorization: Bearer TOKEN". It is one of the user's passwords, with his rights, and names him.`,
+		Short:             "Create a token for HTTP and gRPC clients",
+		Long:              `Create and print a token for clients that send "Authorization: Bearer TOKEN". The token is an additional password that identifies the user and has the user's permissions.`,
 		Args:              cobra.ExactArgs(1),
 		RunE: s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
 			if _, err := s.passwordsOf(cmd.Context(), t, args[0]); err != nil {
@@ -337,7 +337,7 @@ func newUserTokenCommand(s *session) *cobra.Command {
 			if _, err := s.acl(cmd.Context(), t, "ACL", "SETUSER", args[0], ">"+token); err != nil {
 				return err
 			}
-			handOut(cmd, "A token of "+printable(args[0]), token)
+			handOut(cmd, "Token for "+printable(args[0]), token)
 			return nil
 		}),
 	}
@@ -347,8 +347,8 @@ func newUserKickCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:               "kick NAME",
 		ValidArgsFunction: only(s.userNames),
-		Short:             "End all connections of a user, on all nodes",
-		Long:              `End all connections of a user's Redis clients, on all nodes. Whoever has a right password can connect again.`,
+		Short:             "Close a user's connections on all nodes",
+		Long:              `Close all of a user's Redis connections on all nodes. Clients with a valid password can reconnect.`,
 		Args:              cobra.ExactArgs(1),
 		RunE: s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
 			o, err := t.Observe(cmd.Context())
@@ -358,7 +358,7 @@ func newUserKickCommand(s *session) *cobra.Command {
 			ended := 0
 			for i := range o.Nodes {
 				if !o.Nodes[i].Up() {
-					fmt.Fprintf(cmd.ErrOrStderr(), "%s does not answer: its connections stay\n", o.Nodes[i].Name)
+					fmt.Fprintf(cmd.ErrOrStderr(), "%s is not responding: its connections were not closed\n", o.Nodes[i].Name)
 					continue
 				}
 				reply, err := s.sendRedis(cmd.Context(), t, o.Nodes[i].Name, redisTimeout, []string{"CLIENT", "KILL", "USER", args[0]})
@@ -368,7 +368,7 @@ func newUserKickCommand(s *session) *cobra.Command {
 				n, _ := strconv.Atoi(string(reply.Text)) // it is an integer
 				ended += n
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "%s ended\n", units.Plural(ended, "connection"))
+			fmt.Fprintf(cmd.OutOrStdout(), "%s closed\n", units.Plural(ended, "connection"))
 			return nil
 		}),
 	}
@@ -377,10 +377,10 @@ func newUserKickCommand(s *session) *cobra.Command {
 func newACLCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "acl dryrun USER COMMAND [ARGUMENT...]",
-		Short: "See whether a user may execute a command",
-		Long: `See whether a user may execute a command, without executing it. The exit code is 1 if not.
+		Short: "Check whether a user is allowed to run a command",
+		Long: `Check whether a user is allowed to run a command, without running it. The exit code is 1 if the command is denied.
 
-Other words after acl go to the cluster as Redis' command ACL: kvctl acl whoami`,
+Other subcommands are sent to the cluster as the Redis ACL command, for example: kvctl acl whoami`,
 		Example: `  kvctl acl dryrun shop SET cart:7 x`,
 		Args:    cobra.MinimumNArgs(1),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {

@@ -35,7 +35,7 @@ func warnOfAdminRights(w io.Writer, program, name string, rules []string) {
 		}
 	}
 	if len(allowed) > 0 {
-		fmt.Fprintf(w, "Warning: %s may run %s, and so disrupt other users. To forbid that: %suser set %[1]s -@admin\n",
+		fmt.Fprintf(w, "Warning: %s can run %s, which can disrupt other users. To deny this: %suser set %[1]s -@admin\n",
 			printable(name), strings.Join(allowed, ", "), program)
 	}
 }
@@ -60,7 +60,7 @@ func takeCategoryRules(cmd *cobra.Command) *cobra.Command {
 	check, run := cmd.Args, cmd.RunE
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if slices.Contains(positions, 0) {
-			return errors.New("the user's name comes first")
+			return errors.New("the user name must come first")
 		}
 		return check(cmd, restore(args))
 	}

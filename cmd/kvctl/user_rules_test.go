@@ -27,7 +27,7 @@ func runAsDefault(t *testing.T, server *closedServer, line string) string {
 
 func TestRulesThatLetAUserDisruptOthersGetAWarning(t *testing.T) {
 	server := new(closedServer)
-	require.Contains(t, runAsDefault(t, server, "user set joe ~cart:* +@read +@connection"), "joe may run CLIENT KILL, CLIENT PAUSE, CLIENT LIST,")
+	require.Contains(t, runAsDefault(t, server, "user set joe ~cart:* +@read +@connection"), "joe can run CLIENT KILL, CLIENT PAUSE, CLIENT LIST,")
 	require.Contains(t, runAsDefault(t, server, "user set joe +@all"), "ACL SETUSER")
 	for _, rules := range []string{
 		"+@connection -@admin", "+@all -@dangerous --color never", "+@admin", "+client|kill", "-- +@read -get", "-@all +@read -@slow +get",
@@ -39,7 +39,7 @@ func TestRulesThatLetAUserDisruptOthersGetAWarning(t *testing.T) {
 }
 
 func TestACommandThatDoesNotLogInSaysSo(t *testing.T) {
-	require.Contains(t, runAsDefault(t, new(closedServer), "--user joe show"), "the rules of the user joe do not limit show")
+	require.Contains(t, runAsDefault(t, new(closedServer), "--user joe show"), "the ACL rules of user joe do not apply to show")
 	require.Empty(t, runAsDefault(t, new(closedServer), "show"))
 	require.Empty(t, runAsDefault(t, new(closedServer), "--user default redis PING"))
 }

@@ -17,18 +17,18 @@ import (
 func newWALCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "wal",
-		Short: "Examine the write-ahead log of a node",
-		Long: `Examine the write-ahead log of a node.
+		Short: "Inspect a node's write-ahead log",
+		Long: `Inspect a node's write-ahead log.
 
-DIR is the node's folder (its --dir) or the log folder in it. Nothing is changed. If the node is running, its newest records may look unfinished.`,
+DIR is the node's data directory (its --dir) or the log directory inside it. These commands are read-only. If the node is running, its newest records may appear incomplete.`,
 	}
 	var places, all bool
 	dump := &cobra.Command{
 		Use:   "dump DIR",
-		Short: "Print a log as PUT key value and DEL key",
-		Long: `Print a log as PUT key value and DEL key, one line per command, in the order of the log. Other commands are printed by name. Keys and values with unusual characters are quoted.
+		Short: "Print the commands in a log",
+		Long: `Print the commands in a log, one per line and in log order, as PUT key value and DEL key. Other commands are printed by name. Keys and values with special characters are quoted.
 
-Lines that begin with # are about the log itself. Older changes are in the snapshot files and no longer in the log; the last entries may not be committed.`,
+Lines that start with # describe the log itself. Older changes are in the snapshot files and no longer in the log. The last entries may not be committed.`,
 		ValidArgsFunction: folders,
 		Args:              cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -47,7 +47,7 @@ Lines that begin with # are about the log itself. Older changes are in the snaps
 			return err
 		},
 	}
-	dump.Flags().BoolVarP(&places, "places", "p", false, "begin each line with its place: segment, offset, partition, term, index")
+	dump.Flags().BoolVarP(&places, "places", "p", false, "prefix each line with its position: segment, offset, partition, term and index")
 	dump.Flags().BoolVarP(&all, "all", "a", false, "also print records without commands")
 	cmd.AddCommand(dump, newWALVerifyCommand())
 	return cmd
@@ -61,14 +61,14 @@ func findLog(dir string) (logFolders, error) {
 	if info, err := os.Stat(dir); err != nil {
 		return logFolders{}, err
 	} else if !info.IsDir() {
-		return logFolders{}, fmt.Errorf("%s is not a folder", dir)
+		return logFolders{}, fmt.Errorf("%s is not a directory", dir)
 	}
 	for _, log := range []string{filepath.Join(dir, "log"), filepath.Join(dir, "data", "log"), dir} {
 		if segments, err := filepath.Glob(filepath.Join(log, "*.wal")); err == nil && len(segments) > 0 {
 			return logFolders{log: log, snapshots: filepath.Join(filepath.Dir(log), "snapshots")}, nil
 		}
 	}
-	return logFolders{}, fmt.Errorf("there is no log in %s", dir)
+	return logFolders{}, fmt.Errorf("no write-ahead log found in %s", dir)
 }
 
 // dumpLog prints what is in the log. It returns errReported if some of it is

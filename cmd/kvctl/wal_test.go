@@ -88,7 +88,7 @@ func TestVerifyNamesDamageAndThePartitionsThatItCosts(t *testing.T) {
 	out, err := runKvctl(t, "wal", "verify", dir)
 	require.ErrorIs(t, err, errReported, "%s", out)
 	require.Regexp(t, `segment \d+ offset \d+, \d+ bytes: damaged`, out)
-	require.Regexp(t, `partition 3 is refused: segment \d+ offset \d+: `, out)
+	require.Regexp(t, `partition 3 cannot be loaded: segment \d+ offset \d+: `, out)
 	require.Contains(t, out, "DAMAGED: ")
 	out, err = runKvctl(t, "wal", "verify", "-o", "json", dir)
 	require.ErrorIs(t, err, errReported)
@@ -158,7 +158,7 @@ func TestVerifyReadsSnapshotsToo(t *testing.T) {
 	require.NoError(t, os.WriteFile(name, content, 0o644))
 	out, err = runKvctl(t, "wal", "verify", dir)
 	require.ErrorIs(t, err, errReported)
-	require.Regexp(t, `partition 3 is refused: .*snapshot p3-5`, out)
+	require.Regexp(t, `partition 3 cannot be loaded: .*snapshot p3-5`, out)
 }
 
 func TestALogInUseIsNotVerified(t *testing.T) {

@@ -18,10 +18,10 @@ import (
 func newWALVerifyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify DIR",
-		Short: "Check a log and its snapshots for damage",
-		Long: `Check a log and its snapshots for damage. Reports every damaged place, and the partitions that the node would refuse to load because of it. Nothing is changed. DIR is the data folder of a node that is not running.
+		Short: "Check a log and its snapshots for corruption",
+		Long: `Check a log and its snapshots for corruption. The command reports each damaged location and the partitions that the node would refuse to load as a result. It is read-only. DIR is the data directory of a stopped node.
 
-The exit code is 1 if anything is damaged. An unfinished write at the end is not damage: a crash leaves one behind.`,
+The exit code is 1 if anything is damaged. An incomplete write at the end of the log is normal after a crash and does not count as damage.`,
 		ValidArgsFunction: folders,
 		Example:           "  kvctl wal verify ringkv-data/n1",
 		Args:              cobra.ExactArgs(1),
@@ -108,7 +108,7 @@ func verifyLog(l logFolders, at *reading) (*logVerdict, error) {
 		NodeID: recovery.NodeID, Clean: recovery.Clean, Unaccounted: recovery.Unaccounted, Replicas: len(recovery.Replicas),
 	}
 	if c := recovery.Cut; c != nil {
-		v.Torn = &place{c.Segment, c.Offset, c.Bytes, "a write that did not finish, or its remains"}
+		v.Torn = &place{c.Segment, c.Offset, c.Bytes, "an incomplete write, or what is left of one"}
 	}
 	for _, d := range recovery.Damage {
 		v.Damage = append(v.Damage, place{d.Segment, d.Offset, d.Bytes, d.Reason})
@@ -172,19 +172,19 @@ func (v *logVerdict) print(w io.Writer) {
 		fmt.Fprintln(w, text)
 	}
 	for _, r := range v.Refused {
-		fmt.Fprintf(w, "partition %d is refused: segment %d offset %d: %s\n", r.Partition, r.Segment, r.Offset, r.Reason)
+		fmt.Fprintf(w, "partition %d cannot be loaded: segment %d offset %d: %s\n", r.Partition, r.Segment, r.Offset, r.Reason)
 	}
 	if v.NodeState != "" {
-		fmt.Fprintln(w, "the node's own state may be old:", v.NodeState)
+		fmt.Fprintln(w, "the node's own state may be stale:", v.NodeState)
 	}
 	if v.Unaccounted > 0 {
-		fmt.Fprintf(w, "%s lost, and it is not known from which partitions\n", units.Plural(v.Unaccounted, "record"))
+		fmt.Fprintf(w, "%s lost, from unknown partitions\n", units.Plural(v.Unaccounted, "record"))
 	}
 	switch {
 	case v.OK:
 		fmt.Fprintln(w, "no damage")
 	case len(v.Refused) > 0 || v.Unaccounted > 0 || v.NodeState != "":
-		fmt.Fprintln(w, "DAMAGED: when the node starts, it rebuilds the refused partitions from the other copies")
+		fmt.Fprintln(w, "DAMAGED: when the node starts, it rebuilds the affected partitions from other replicas")
 	default:
 		fmt.Fprintln(w, "DAMAGED, but nothing that is still needed is lost")
 	}

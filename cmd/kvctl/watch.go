@@ -17,12 +17,12 @@ import (
 func newWatchCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "watch [KEY]",
-		Short: "Show changes to the cluster, or to keys, as they happen",
-		Long: `Show changes as they happen, until Ctrl-C.
+		Short: "Watch changes to the cluster or to keys",
+		Long: `Print changes as they happen, until Ctrl-C.
 
-Without KEY and --prefix you see the cluster: nodes that come, go, fail and return, copies that are made and removed, leaders, and what stands in the way of moves.
+Without KEY or --prefix, watch the cluster: nodes joining, leaving, failing and recovering, replicas being added and removed, leader changes, and anything that blocks rebalancing.
 
-With KEY or --prefix you see keys: every change once, and those of one key in order, even while nodes fail. At the end it prints a token; --resume continues from there without a gap (with -o json the tokens are in the lines). The cluster keeps only the newest changes: if some are gone, the watch ends with an error.`,
+With KEY or --prefix, watch keys. Each change is printed once, and changes to the same key are printed in order, even when nodes fail. On exit, the command prints a token that you can pass to --resume to continue without a gap (with -o json, the tokens are in the output lines). The cluster retains only recent changes: if the watch needs older ones, it fails with an error.`,
 		Example: `  kvctl watch
   kvctl watch --for 1m -o json
   kvctl watch apple --after-version 7
@@ -41,7 +41,7 @@ With KEY or --prefix you see keys: every change once, and those of one key in or
 			return err
 		}
 		if *length < 0 {
-			return usageError{fmt.Errorf("--for %s: want a positive time", *length)}
+			return usageError{fmt.Errorf("--for %s: must be a positive duration", *length)}
 		}
 		var request *kvv1.WatchRequest
 		if keys.keys(args) {

@@ -40,9 +40,9 @@ type keyWatchFlags struct {
 
 func (f *keyWatchFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.prefix, "prefix", "", `watch all keys that begin with this; "" means all keys`)
-	flags.Uint64Var(&f.after, "after-version", 0, "start after the change that gave KEY this version (default: now)")
-	flags.StringVar(&f.resume, "resume", "", "continue where another watch of the same keys ended: its token")
+	flags.StringVar(&f.prefix, "prefix", "", `watch all keys with this prefix; "" means all keys`)
+	flags.Uint64Var(&f.after, "after-version", 0, "start after this version of KEY (default: now)")
+	flags.StringVar(&f.resume, "resume", "", "resume from the token printed by an earlier watch of the same keys")
 	cmd.MarkFlagsMutuallyExclusive("after-version", "resume")
 	f.given = flags.Changed
 }
@@ -56,9 +56,9 @@ func (f *keyWatchFlags) request(args []string) (*kvv1.WatchRequest, error) {
 	r := new(kvv1.WatchRequest)
 	switch byPrefix := f.given("prefix"); {
 	case byPrefix == (len(args) == 1):
-		return nil, usageError{errors.New("give either KEY or --prefix")}
+		return nil, usageError{errors.New("specify either KEY or --prefix")}
 	case byPrefix && f.given("after-version"):
-		return nil, usageError{errors.New("--after-version is for KEY: a prefix has a version in every partition, use --resume")}
+		return nil, usageError{errors.New("--after-version requires KEY, because versions are per partition; with --prefix, use --resume")}
 	case byPrefix:
 		r.Target = &kvv1.WatchRequest_Prefix{Prefix: []byte(f.prefix)}
 	default:
@@ -70,7 +70,7 @@ func (f *keyWatchFlags) request(args []string) (*kvv1.WatchRequest, error) {
 	case f.given("resume"):
 		token, err := base64.RawURLEncoding.DecodeString(f.resume)
 		if err != nil {
-			return nil, usageError{fmt.Errorf("--resume %q: want a token that a watch printed", f.resume)}
+			return nil, usageError{fmt.Errorf("--resume %q: must be a token printed by a watch", f.resume)}
 		}
 		r.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: token}
 	}
@@ -82,7 +82,7 @@ func watchKeys(ctx context.Context, cmd *cobra.Command, s *session, t target.Tar
 	out, errOut, begun := cmd.OutOrStdout(), cmd.ErrOrStderr(), false
 	encoder := json.NewEncoder(escape.JSONWriter(out))
 	w := &keyWatch{target: t, request: r, login: func(ctx context.Context) (respclient.Login, error) { return s.login(ctx, t) }}
-	w.trouble = func(err error) { fmt.Fprintf(errOut, "the connection broke (%v): trying another node\n", err) }
+	w.trouble = func(err error) { fmt.Fprintf(errOut, "connection lost (%v): trying another node\n", err) }
 	w.print = func(m *kvv1.WatchResponse) error {
 		now, first := time.Now(), !begun
 		begun = true
@@ -147,7 +147,7 @@ func (w *keyWatch) run(ctx context.Context) error {
 }
 
 // errNoNodeAnswers passes: nodes come back.
-var errNoNodeAnswers = errors.New("no node answers")
+var errNoNodeAnswers = errors.New("no node responds")
 
 // httpAddress returns the HTTP port of one of the nodes that are up, another for each attempt.
 func httpAddress(ctx context.Context, t target.Target, attempt int) (string, error) {
@@ -201,7 +201,7 @@ func (w *keyWatch) stream(ctx context.Context, address string, came func()) erro
 	if stream.Err() != nil {
 		return stream.Err()
 	}
-	return errors.New("the node ended the watch")
+	return errors.New("the node closed the watch")
 }
 
 // oneNode asks nobody but the node: what it is told about the user is for nobody else.
@@ -269,7 +269,7 @@ func printKeyChange(w io.Writer, at time.Time, e *kvv1.Event) error {
 		}
 		text += fmt.Sprintf(" %s = %s, version %d", printable(string(e.GetItem().GetKey())), value, e.GetRevision())
 		if e.GetItem().GetExpireTime() != nil {
-			text += ", until " + e.GetItem().GetExpireTime().AsTime().Local().Format("2006-01-02 15:04:05.000")
+			text += ", expires " + e.GetItem().GetExpireTime().AsTime().Local().Format("2006-01-02 15:04:05.000")
 		}
 	default:
 		text += " " + printable(string(e.GetItem().GetKey()))
@@ -310,7 +310,7 @@ func shownValue(e *kvv1.Event) (string, error) {
 		b, err := json.Marshal(rpc.ElementsAsJSON(e.GetItem().GetType(), e.GetItem().GetElements()))
 		return printable(string(b)), err
 	case e.GetValueOmitted():
-		return "(too long for a watch: use get)", nil
+		return "(too large for a watch: use get)", nil
 	}
 	return printable(string(e.GetItem().GetValue())), nil
 }

@@ -68,7 +68,7 @@ func (p *PEM) parts() []*[]byte { return []*[]byte{&p.Cert, &p.Key, &p.ClientCA}
 func (p PEM) Config() (*tls.Config, error) {
 	certificate, err := tls.X509KeyPair(p.Cert, p.Key)
 	if err != nil {
-		return nil, fmt.Errorf("the certificate and its key: %w", err)
+		return nil, fmt.Errorf("load the certificate and key: %w", err)
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{certificate}}
 	if p.ClientCA == nil {
@@ -76,7 +76,7 @@ func (p PEM) Config() (*tls.Config, error) {
 	}
 	config.ClientCAs, config.ClientAuth = x509.NewCertPool(), tls.RequireAndVerifyClientCert
 	if !config.ClientCAs.AppendCertsFromPEM(p.ClientCA) {
-		return nil, errors.New("the authorities of clients: no certificate in PEM")
+		return nil, errors.New("load the client CA certificates: no PEM certificate found")
 	}
 	return config, nil
 }

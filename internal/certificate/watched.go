@@ -61,7 +61,7 @@ func (w *Watched[T]) Current() T {
 	}
 	switch {
 	case err == nil:
-		w.logger.Info("took a new certificate", "file", w.names[0])
+		w.logger.Info("loaded a new certificate", "file", w.names[0])
 		w.value, w.read = value, state
 	case state != w.refused:
 		// Perhaps the files are being replaced one after the other: the next call looks
@@ -81,7 +81,7 @@ func (w *Watched[T]) look() (state fingerprint, err error) {
 			continue
 		}
 		if info.Mode().Type() == fs.ModeDir {
-			err = errors.Join(err, fmt.Errorf("%s is a directory, it should be a file in PEM", name))
+			err = errors.Join(err, fmt.Errorf("%s is a directory, expected a PEM file", name))
 		}
 		state[i].modified, state[i].size = info.ModTime(), info.Size()
 	}
@@ -96,7 +96,7 @@ func (w *Watched[T]) load() (value T, err error) {
 		}
 	}
 	if value, err = w.parse(contents); err != nil {
-		return value, fmt.Errorf("use %s: %w", strings.Join(w.names, ", "), err)
+		return value, fmt.Errorf("load %s: %w", strings.Join(w.names, ", "), err)
 	}
 	return value, nil
 }

@@ -71,23 +71,24 @@ const (
 )
 
 func (f *flags) register(s *pflag.FlagSet) {
-	s.StringVar(&f.dir, "dir", "", "folder for this node's data; an empty one makes a new node (default \""+defaultDir+"\")")
-	s.BoolVar(&f.single, "single-node", false, "make a new node a cluster of its own, to which others can be added later (default: only without --dir, --name, --advertise-host and --zone)")
+	s.StringVar(&f.dir, "dir", "", "data directory; an empty directory creates a new node (default \""+defaultDir+"\")")
+	s.BoolVar(&f.single, "single-node", false, "start a new node as a single-node cluster, which can be expanded later (default: true unless --dir, --name, --advertise-host or --zone is set)")
 	f.singleGiven = func() bool { return s.Changed("single-node") }
-	s.Var(&f.databases, "databases", "databases of a new cluster of its own: Spread (database 0 in all partitions, 1 to 15 in one each) or Whole (0 in one, too, for applications made for one Redis); cannot be changed later")
-	s.StringVar(&f.name, "name", "", "name of this node in its cluster, such as the pod's name (default: the host's name, or n1 for a node that starts alone)")
-	s.StringVar(&f.zone, "zone", "", "failure zone of this node; copies of a key are spread over zones")
-	s.StringVar(&f.bind, "bind", "", "address to listen on (default: all addresses, or 127.0.0.1 for a node that starts alone without --dir)")
-	s.StringVar(&f.plainBind, "plain-bind", "", "address for the client ports without TLS, such as localhost where clients have to use TLS (default: that of --bind)")
-	s.StringVar(&f.advertiseHost, "advertise-host", "", "host name or IP address under which other nodes and clients reach this node (default: the address of --bind)")
+	s.Var(&f.databases, "databases", "database layout of a new single-node cluster: Spread (database 0 is sharded across all partitions; 1 to 15 use one each) "+
+		"or Whole (database 0 also uses one partition, for applications written for standalone Redis); cannot be changed later")
+	s.StringVar(&f.name, "name", "", "name of this node in the cluster, such as the pod name (default: the host name, or n1 for a standalone node)")
+	s.StringVar(&f.zone, "zone", "", "failure zone of this node; replicas are spread across zones")
+	s.StringVar(&f.bind, "bind", "", "address to listen on (default: all addresses, or 127.0.0.1 for a standalone node without --dir)")
+	s.StringVar(&f.plainBind, "plain-bind", "", "listen address of the plaintext client ports; set it to localhost to make remote clients use TLS (default: same as --bind)")
+	s.StringVar(&f.advertiseHost, "advertise-host", "", "host name or IP address that other nodes and clients use to reach this node (default: same as --bind)")
 	s.IntVar(&f.respPort, "resp-port", 6379, "port for Redis clients; every node serves every key")
-	s.IntVar(&f.clusterPort, "cluster-port", 6380, "port for Redis Cluster clients, which are sent to the node that leads the key")
-	s.StringVar(&f.announceCluster, "announce-cluster", "", "host:port that Redis Cluster clients are told for this node (default: the advertised host and the cluster port)")
-	s.StringVar(&f.announceOutside, "announce-outside", "", "host or host:port that Redis Cluster clients on the outside port are told for this node; opens that port")
-	s.IntVar(&f.outsidePort, "outside-port", 6381, "port for Redis Cluster clients that cannot reach the cluster port; uses TLS if there is a certificate")
-	s.StringVar(&f.tls.Cert, "tls-cert-file", "", "PEM file with the certificate for the TLS ports; opens them. A replaced file is used without a restart")
-	s.StringVar(&f.tls.Key, "tls-key-file", "", "PEM file with the private key of the certificate")
-	s.StringVar(&f.tls.ClientCA, "tls-client-ca-file", "", "PEM file with the authorities that must have signed the certificates of clients (default: clients need no certificate)")
+	s.IntVar(&f.clusterPort, "cluster-port", 6380, "port for Redis Cluster clients, which are redirected to each key's leader")
+	s.StringVar(&f.announceCluster, "announce-cluster", "", "host:port advertised to Redis Cluster clients for this node (default: the advertised host and the cluster port)")
+	s.StringVar(&f.announceOutside, "announce-outside", "", "host or host:port advertised to Redis Cluster clients on the outside port; enables that port")
+	s.IntVar(&f.outsidePort, "outside-port", 6381, "port for Redis Cluster clients that cannot reach the cluster port; uses TLS if a certificate is configured")
+	s.StringVar(&f.tls.Cert, "tls-cert-file", "", "PEM file with the server certificate; enables the TLS ports and is reloaded when it changes")
+	s.StringVar(&f.tls.Key, "tls-key-file", "", "PEM file with the private key for --tls-cert-file")
+	s.StringVar(&f.tls.ClientCA, "tls-client-ca-file", "", "PEM file with the CA certificates for verifying client certificates (default: client certificates are not required)")
 	s.IntVar(&f.respTLSPort, "resp-tls-port", 6389, "port for Redis clients with TLS")
 	s.IntVar(&f.clusterTLSPort, "cluster-tls-port", 6390, "port for Redis Cluster clients with TLS")
 	s.IntVar(&f.httpsPort, "https-port", 8443, "port for HTTP and gRPC clients with TLS")
@@ -95,25 +96,26 @@ func (f *flags) register(s *pflag.FlagSet) {
 	s.IntVar(&f.httpPort, "http-port", 8080, "port for HTTP and gRPC clients; every node serves every key")
 	s.IntVar(&f.peerPort, "peer-port", 7000, "port for other nodes and the coordinator")
 	f.peers.register(s)
-	s.StringVar(&f.backupCredentials, "backup-credentials", "", "folder with the keys for the bucket of the backups, one file each, as a mounted Secret has them; changes are taken up without a restart (default: what the environment, the pod's identity or the machine gives)")
-	s.StringVar(&f.restoreCredentials, "restore-credentials", "", "the same for the bucket of the backup that a new cluster is made from")
-	s.BoolVar(&f.awaitRestore, "await-restore", false, "answer LOADING until the node belongs to a cluster: for nodes that are started for a restore")
-	s.BoolVar(&f.requireLogin, "require-login", false, "serve nobody before the node knows the cluster's users: for new clusters that get a password before anything else")
-	s.BoolVar(&f.metricsLogin, "metrics-login", false, "serve /metrics only to users who may run INFO, by name and password or token")
+	s.StringVar(&f.backupCredentials, "backup-credentials", "", "directory with the credentials for the backup bucket, one file per key as in a mounted Secret; reloaded when they change "+
+		"(default: from the environment, the pod's workload identity or the instance role)")
+	s.StringVar(&f.restoreCredentials, "restore-credentials", "", "directory with the credentials for the bucket that a new cluster is restored from")
+	s.BoolVar(&f.awaitRestore, "await-restore", false, "reply LOADING until the node has joined a cluster; for nodes started for a restore")
+	s.BoolVar(&f.requireLogin, "require-login", false, "reject clients until the node has received the cluster's users; for new clusters that require authentication from the start")
+	s.BoolVar(&f.metricsLogin, "metrics-login", false, "require a password or token for /metrics, from a user who is allowed to run INFO")
 	s.IntVar(&f.metricsPort, "metrics-port", 9090, "port for /metrics, /healthz and /readyz")
-	sizeVar(s, &f.memoryLimit, "memory-limit", 0, "most memory for data, such as 6Gi; -1 sets no limit (default: three quarters of the limit of the container or systemd unit; without one, no limit)")
-	s.IntVar(&f.maxConnections, "max-connections", 10_000, "most Redis clients at a time; CONFIG SET maxclients changes it")
-	sizeVar(s, &f.maxValueBytes, "max-value-bytes", command.MaxValueBytes, "longest argument of a Redis command, and so the longest value; from 1 MiB to 64 MiB")
-	s.DurationVar(&f.idleTimeout, "idle-timeout", 0, "close connections of Redis clients that send nothing for this long, such as 5m; CONFIG SET timeout changes it (default: never)")
-	s.BoolVar(&f.auditLogins, "audit-logins", false, "log every login of a client, and not only those that fail")
+	sizeVar(s, &f.memoryLimit, "memory-limit", 0, "maximum memory for data, such as 6Gi; -1 means no limit (default: 75% of the container's or systemd unit's memory limit, if there is one)")
+	s.IntVar(&f.maxConnections, "max-connections", 10_000, "maximum number of Redis client connections; can be changed with CONFIG SET maxclients")
+	sizeVar(s, &f.maxValueBytes, "max-value-bytes", command.MaxValueBytes, "maximum size of a Redis command argument, and therefore of a value; 1 MiB to 64 MiB")
+	s.DurationVar(&f.idleTimeout, "idle-timeout", 0, "close Redis connections that are idle for this long, such as 5m; can be changed with CONFIG SET timeout (default: never)")
+	s.BoolVar(&f.auditLogins, "audit-logins", false, "log successful logins as well as failed ones")
 	s.BoolVar(&f.enableDebug, "enable-debug-command", false, "allow DEBUG ERROR, LOG, OBJECT, PROTOCOL and SLEEP")
-	s.BoolVar(&f.pprof, "pprof", false, "serve CPU, memory and lock profiles under /debug/pprof/ on the metrics port; once there are users, to those who may run DEBUG")
-	s.StringVar(&f.otlpEndpoint, "otlp-endpoint", "", "send traces of HTTP and gRPC calls to this collector, with OTLP over HTTP, such as http://collector:4318 (default: OTEL_EXPORTER_OTLP_ENDPOINT; without it there are no traces)")
-	sizeVar(s, &f.watchHistory, "watch-history", 256<<10, "memory for the newest changes of each partition; a watch that was interrupted continues from there")
-	s.DurationVar(&f.commandTimeout, "command-timeout", node.DefaultCallTimeout, "longest time that a command waits while its partition has no leader; clients should wait longer for their answers")
-	s.DurationVar(&f.drainTimeout, "drain-timeout", 20*time.Second, "longest time to hand over to other nodes and to let clients finish when stopping")
-	s.StringVar(&f.logFormat, "log-format", "text", "text or json")
-	s.StringVar(&f.logLevel, "log-level", "", "debug, info, warn or error (default: info; a node that starts alone leaves out what happens to each partition)")
+	s.BoolVar(&f.pprof, "pprof", false, "serve CPU, memory and lock profiles under /debug/pprof/ on the metrics port; with authentication enabled, requires permission to run DEBUG")
+	s.StringVar(&f.otlpEndpoint, "otlp-endpoint", "", "OTLP/HTTP collector for traces of HTTP and gRPC calls, such as http://collector:4318 (default: OTEL_EXPORTER_OTLP_ENDPOINT; if unset, tracing is off)")
+	sizeVar(s, &f.watchHistory, "watch-history", 256<<10, "memory per partition for recent changes, from which interrupted watches resume")
+	s.DurationVar(&f.commandTimeout, "command-timeout", node.DefaultCallTimeout, "how long a command waits for its partition to have a leader; client timeouts should be longer than this")
+	s.DurationVar(&f.drainTimeout, "drain-timeout", 20*time.Second, "how long to wait at shutdown for leadership transfer and for in-flight commands")
+	s.StringVar(&f.logFormat, "log-format", "text", "log format: text or json")
+	s.StringVar(&f.logLevel, "log-level", "", "log level: debug, info, warn or error (default: info; a standalone node omits per-partition events)")
 }
 
 // fromEnvironment sets the flags that were not given from RINGKV_<NAME>.
@@ -123,7 +125,7 @@ func fromEnvironment(s *pflag.FlagSet) error {
 		name := "RINGKV_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
 		if v, ok := os.LookupEnv(name); ok && !f.Changed && err == nil {
 			if e := s.Set(f.Name, v); e != nil {
-				err = fmt.Errorf("%s in the environment: %w", name, explainFlag(e))
+				err = fmt.Errorf("environment variable %s: %w", name, explainFlag(e))
 			}
 		}
 	})
@@ -132,7 +134,7 @@ func fromEnvironment(s *pflag.FlagSet) error {
 
 // wantedOf says in words what flags take, by the library's names for their types.
 var wantedOf = map[string]string{
-	"int": "a whole number", "int64": "a whole number", "bool": "true or false", "duration": "a time such as 500ms, 30s or 5m",
+	"int": "an integer", "int64": "an integer", "bool": "true or false", "duration": "a duration such as 500ms, 30s or 5m",
 }
 
 // explainFlag says what to do about a flag that the library refused.
@@ -142,10 +144,10 @@ func explainFlag(err error) error {
 		if wantedOf[f.Value.Type()] == "" {
 			return fmt.Errorf("--%s %q: %w", f.Name, invalid.GetValue(), invalid.Unwrap())
 		}
-		return fmt.Errorf("--%s %q: want %s", f.Name, invalid.GetValue(), wantedOf[f.Value.Type()])
+		return fmt.Errorf("--%s %q: must be %s", f.Name, invalid.GetValue(), wantedOf[f.Value.Type()])
 	}
 	if _, ok := errors.AsType[*pflag.NotExistError](err); ok {
-		return fmt.Errorf("%w; kvnode --help lists all", err)
+		return fmt.Errorf("%w; see kvnode --help", err)
 	}
 	return err
 }
@@ -163,7 +165,7 @@ func (f *flags) check() error {
 		return fmt.Errorf("--idle-timeout is %s: use 0 or more", f.idleTimeout)
 	}
 	if f.commandTimeout <= 0 {
-		return fmt.Errorf("--command-timeout is %s: use more than 0, such as %s", f.commandTimeout, node.DefaultCallTimeout)
+		return fmt.Errorf("--command-timeout is %s: use a positive duration, such as %s", f.commandTimeout, node.DefaultCallTimeout)
 	}
 	if f.logFormat != "text" && f.logFormat != "json" {
 		return fmt.Errorf("--log-format is %q: use text or json", f.logFormat)
@@ -185,7 +187,7 @@ func (f *flags) check() error {
 		}
 	}
 	if (f.tls.Cert == "") != (f.tls.Key == "") || f.tls.ClientCA != "" && f.tls.Cert == "" {
-		return errors.New("TLS needs both --tls-cert-file and --tls-key-file")
+		return errors.New("TLS requires both --tls-cert-file and --tls-key-file")
 	}
 	if err := f.peers.check(); err != nil {
 		return err
@@ -196,7 +198,7 @@ func (f *flags) check() error {
 	for name, port := range map[string]int{"resp": f.respPort, "cluster": f.clusterPort, "http": f.httpPort, "peer": f.peerPort, "metrics": f.metricsPort,
 		"outside": f.outsidePort, "resp-tls": f.respTLSPort, "cluster-tls": f.clusterTLSPort, "https": f.httpsPort} {
 		if port < 0 || port > math.MaxUint16 {
-			return fmt.Errorf("--%s-port is %d: use a number from 0 to 65535 (0 takes any free port)", name, port)
+			return fmt.Errorf("--%s-port is %d: use a number from 0 to 65535 (0 picks a free port)", name, port)
 		}
 	}
 	return nil
@@ -291,7 +293,7 @@ func (f *flags) loggers() (program, ofNode *slog.Logger) {
 func (f *flags) memory() (uint64, error) {
 	container, err := cgroupMemory(os.DirFS("/"))
 	if err != nil {
-		return 0, fmt.Errorf("read the memory limit of the control group (--memory-limit sets one): %w", err)
+		return 0, fmt.Errorf("read the cgroup memory limit (or set --memory-limit): %w", err)
 	}
 	if container > 0 && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(int64(container / 10 * 9))

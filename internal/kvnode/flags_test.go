@@ -31,13 +31,13 @@ func TestACertificateComesWithItsKey(t *testing.T) {
 	for given, message := range map[string]string{
 		"":                                   "",
 		"--tls-cert-file=a --tls-key-file=b": "",
-		"--tls-cert-file=a":                  "TLS needs both",
-		"--tls-key-file=b":                   "TLS needs both",
-		"--tls-client-ca-file=c":             "TLS needs both",
+		"--tls-cert-file=a":                  "TLS requires both",
+		"--tls-key-file=b":                   "TLS requires both",
+		"--tls-client-ca-file=c":             "TLS requires both",
 		"--announce-outside=kv-0:x":          "--announce-outside is",
-		"--require-peer-tls":                 "peer TLS needs --peer-cert-file, --peer-key-file and --peer-ca-file",
-		"--peer-cert-file=a":                 "peer TLS needs --peer-cert-file, --peer-key-file and --peer-ca-file",
-		"--peer-cert-file=a --peer-key-file=b --peer-ca-file=c":                  "peer TLS needs --peer-name",
+		"--require-peer-tls":                 "peer TLS requires --peer-cert-file, --peer-key-file and --peer-ca-file",
+		"--peer-cert-file=a":                 "peer TLS requires --peer-cert-file, --peer-key-file and --peer-ca-file",
+		"--peer-cert-file=a --peer-key-file=b --peer-ca-file=c":                  "peer TLS requires --peer-name",
 		"--peer-cert-file=a --peer-key-file=b --peer-ca-file=c --peer-name=demo": "use CLUSTER.NAMESPACE",
 		"--announce-outside=kv-0 --outside-port=-1":                              "--outside-port is -1",
 		"--announce-outside=kv-0 --resp-tls-port=1e9":                            "invalid argument",
@@ -59,12 +59,12 @@ func TestACertificateComesWithItsKey(t *testing.T) {
 
 func TestAWrongFlagSaysWhatItTakes(t *testing.T) {
 	for given, message := range map[string]string{
-		"--memory-limit=2X":  `--memory-limit "2X": want a size such as 512Mi, 2Gi or a number of bytes`,
-		"--resp-port=x":      `--resp-port "x": want a whole number`,
+		"--memory-limit=2X":  `--memory-limit "2X": must be a size such as 512Mi or 2Gi, or a number of bytes`,
+		"--resp-port=x":      `--resp-port "x": must be an integer`,
 		"--databases=split":  `--databases "split": must be Spread or Whole`,
-		"--drain-timeout=20": `--drain-timeout "20": want a time such as 500ms, 30s or 5m`,
-		"--pprof=maybe":      `--pprof "maybe": want true or false`,
-		"--dirr=x":           "unknown flag: --dirr; kvnode --help lists all",
+		"--drain-timeout=20": `--drain-timeout "20": must be a duration such as 500ms, 30s or 5m`,
+		"--pprof=maybe":      `--pprof "maybe": must be true or false`,
+		"--dirr=x":           "unknown flag: --dirr; see kvnode --help",
 	} {
 		cmd := rootCommand()
 		cmd.SetArgs([]string{given})
@@ -73,7 +73,7 @@ func TestAWrongFlagSaysWhatItTakes(t *testing.T) {
 	t.Setenv("RINGKV_MEMORY_LIMIT", "all")
 	cmd := rootCommand()
 	cmd.SetArgs([]string{"--dir=" + t.TempDir()})
-	require.EqualError(t, cmd.Execute(), `RINGKV_MEMORY_LIMIT in the environment: --memory-limit "all": want a size such as 512Mi, 2Gi or a number of bytes`)
+	require.EqualError(t, cmd.Execute(), `environment variable RINGKV_MEMORY_LIMIT: --memory-limit "all": must be a size such as 512Mi or 2Gi, or a number of bytes`)
 }
 
 func TestSizesAreWrittenAsPeopleDo(t *testing.T) {

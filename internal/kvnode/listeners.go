@@ -64,11 +64,11 @@ func (f *flags) listen(logger *slog.Logger) (*listeners, error) {
 		listener, err := net.Listen("tcp", net.JoinHostPort(bind, strconv.Itoa(x.port)))
 		if errors.Is(err, syscall.EADDRINUSE) && x.to == &l.https && !f.httpsGiven() {
 			// Earlier versions did not want it: a node that started with them still does.
-			logger.Warn("HTTP clients get no TLS here, since the port is taken: choose another one with --https-port", "port", x.port)
+			logger.Warn("HTTPS is disabled because its port is in use: choose another with --https-port", "port", x.port)
 			continue
 		}
 		if errors.Is(err, syscall.EADDRINUSE) {
-			err = fmt.Errorf("port %d is taken: choose another one with --%s-port", x.port, x.name)
+			err = fmt.Errorf("port %d is in use: choose another with --%s-port", x.port, x.name)
 		}
 		if err != nil {
 			problems = append(problems, err)
@@ -102,7 +102,7 @@ func (l *listeners) resume() error {
 		}
 		listener, err := net.Listen("tcp", (*x).Addr().String())
 		if err != nil {
-			return fmt.Errorf("open a port again that was free at the start: %w", err)
+			return fmt.Errorf("reopen a port that was free at startup: %w", err)
 		}
 		if l.certificate != nil && (x == &l.outside || x == &l.respTLS || x == &l.clusterTLS) {
 			listener = tls.NewListener(listener, l.certificate.Config())

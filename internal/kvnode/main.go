@@ -54,21 +54,21 @@ func rootCommand() *cobra.Command {
 	var f flags
 	cmd := &cobra.Command{
 		Use:   Name,
-		Short: "Run one node of a ringkv cluster",
-		Long: `Run a key-value store that Redis clients can use, or one node of a ringkv cluster.
+		Short: "Run a ringkv node",
+		Long: `Run a Redis-compatible key-value store, standalone or as a node of a ringkv cluster.
 
-Without flags it is a store of its own: its data is in ./` + defaultDir + `, and it listens on
-127.0.0.1. Other nodes can be added later.
+Without flags, kvnode runs standalone, stores its data in ./` + defaultDir + ` and listens on
+127.0.0.1. You can add more nodes later.
 
-Every flag can also be given in the environment as RINGKV_<NAME>, with underscores for
-dashes: RINGKV_RESP_PORT=7777.`,
+Every flag can also be set with an environment variable RINGKV_<NAME>, with underscores
+instead of dashes: RINGKV_RESP_PORT=7777.`,
 		Example: `  kvnode                                       then: redis-cli set apple 1
-  kvnode --single-node --dir /var/lib/kvnode   the same, with the data elsewhere and for clients on all addresses
+  kvnode --single-node --dir /var/lib/kvnode   standalone, with another data directory, listening on all addresses
   kvnode --name n2 --advertise-host 10.0.0.2   a node for an existing cluster: see kvctl addnode`,
 		Version: version.OfProgram(),
 		Args: func(cmd *cobra.Command, args []string) error {
 			if err := cobra.NoArgs(cmd, args); err != nil {
-				return usageError{fmt.Errorf("%q is no flag: see kvnode --help", args[0])}
+				return usageError{fmt.Errorf("unexpected argument %q: see kvnode --help", args[0])}
 			}
 			return nil
 		},
@@ -139,7 +139,7 @@ func run(ctx context.Context, f *flags) error {
 		Fatal: func(err error) {
 			// The log cannot be trusted any more: nothing may be acknowledged from
 			// here on, so the process ends without another step.
-			logger.Error("the log failed: the process ends", "error", err)
+			logger.Error("write-ahead log failed, exiting", "error", err)
 			os.Exit(1)
 		},
 		RequirePeerTLS: f.peers.require, RequireLogin: f.requireLogin,
@@ -206,7 +206,7 @@ func run(ctx context.Context, f *flags) error {
 	go func() { serve("redis clients", redis.Serve(listeners.resp)) }()
 	go func() { serve("redis cluster clients", redis.ServeCluster(listeners.cluster, command.Inside)) }()
 	if l := listeners.outside; l != nil {
-		go func() { serve("redis cluster clients from outside", redis.ServeCluster(l, command.Outside)) }()
+		go func() { serve("external redis cluster clients", redis.ServeCluster(l, command.Outside)) }()
 	}
 	if l := listeners.respTLS; l != nil {
 		go func() { serve("redis clients with TLS", redis.Serve(l)) }()

@@ -39,7 +39,7 @@ func metricsHandler(n *node.Node, redis *resp.Server, api *rpc.Metrics, keeper *
 // expiry tells how long a certificate is still good for.
 func expiry(use string, ends func() time.Time) prometheus.Collector {
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "ringkv_certificate_expiry_seconds", Help: "Seconds until the certificate ends, by what it is used for; below 0 it has.",
+		Name: "ringkv_certificate_expiry_seconds", Help: "Seconds until the certificate expires, by use. Negative if it has expired.",
 		ConstLabels: prometheus.Labels{"use": use},
 	}, func() float64 { return time.Until(ends()).Seconds() })
 }

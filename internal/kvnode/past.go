@@ -91,7 +91,7 @@ func (w *withPast) pastAt(ctx context.Context, at cluster.Millis) (*past, error)
 	}
 	p, ok := w.Placement()
 	if !ok || p.Map.Settings.Backups.Place.URL == "" {
-		return nil, errors.New("this cluster has no place for backups, so nobody knows what it held")
+		return nil, errors.New("this cluster has no backup location, so historical reads are not available")
 	}
 	place := p.Map.Settings.Backups.Place
 	b, err := w.open(place)
@@ -161,7 +161,7 @@ func (w *withPast) room(ctx context.Context, data uint64) error {
 	}
 	needs, free := data+data/4, s.MemoryLimit-min(s.MemoryUsed, s.MemoryLimit)
 	if needs > free {
-		return fmt.Errorf("node %s has %s of memory left, and the part of the backup with these keys needs %s: restore the backup into a new cluster instead",
+		return fmt.Errorf("node %s has %s of free memory, but loading these keys from the backup needs %s: restore the backup into a new cluster instead",
 			cmp.Or(s.Name, s.Node.Short()), units.Bytes(free), units.Bytes(needs))
 	}
 	return nil

@@ -66,7 +66,7 @@ func fitProcessors(ctx context.Context, logger *slog.Logger, makesGarbage func()
 			machine = machineTime{} // to read it would take a fourteenth of what an idle node does
 		}
 		if err != nil {
-			logger.Warn("the node uses all processors that it may: what the machine does is unknown", "error", err)
+			logger.Warn("cannot read the machine's CPU usage, using all available CPUs", "error", err)
 			runtime.SetDefaultGOMAXPROCS()
 			return
 		}

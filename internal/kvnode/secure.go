@@ -27,11 +27,11 @@ type peerFlags struct {
 }
 
 func (f *peerFlags) register(s *pflag.FlagSet) {
-	s.StringVar(&f.files.Cert, "peer-cert-file", "", "PEM file with this node's certificate for other nodes and the coordinator, as kvctl pki init makes it. A replaced file is used without a restart")
-	s.StringVar(&f.files.Key, "peer-key-file", "", "PEM file with the private key of that certificate")
-	s.StringVar(&f.files.CA, "peer-ca-file", "", "PEM file with the authorities that sign the certificates of nodes, coordinator and tools")
-	s.StringVar(&f.name, "peer-name", "", "name of the cluster in certificates, such as demo.shop")
-	s.BoolVar(&f.require, "require-peer-tls", false, "talk only with nodes and coordinators that have a certificate (default: once the coordinator has seen that all have one)")
+	s.StringVar(&f.files.Cert, "peer-cert-file", "", "PEM file with this node's peer certificate, as created by kvctl pki init; reloaded when it changes")
+	s.StringVar(&f.files.Key, "peer-key-file", "", "PEM file with the private key for --peer-cert-file")
+	s.StringVar(&f.files.CA, "peer-ca-file", "", "PEM file with the CA certificates that sign the certificates of nodes, the coordinator and tools")
+	s.StringVar(&f.name, "peer-name", "", "cluster name in the certificates, such as demo.shop")
+	s.BoolVar(&f.require, "require-peer-tls", false, "require a certificate from all nodes and coordinators (default: required once the coordinator has confirmed that all have one)")
 }
 
 func (f *peerFlags) check() error {
@@ -39,10 +39,10 @@ func (f *peerFlags) check() error {
 		return nil
 	}
 	if f.files.Cert == "" || f.files.Key == "" || f.files.CA == "" {
-		return errors.New("peer TLS needs --peer-cert-file, --peer-key-file and --peer-ca-file")
+		return errors.New("peer TLS requires --peer-cert-file, --peer-key-file and --peer-ca-file")
 	}
 	if f.name == "" {
-		return errors.New("peer TLS needs --peer-name: the name of the cluster in its certificates, such as demo.shop")
+		return errors.New("peer TLS requires --peer-name: the cluster name in the certificates, such as demo.shop")
 	}
 	if _, err := pki.ParseName(f.name); err != nil {
 		return fmt.Errorf("--peer-name: %w", err)
@@ -97,7 +97,7 @@ func (p *peerTLS) status() cluster.PeerTLSStatus {
 func (p *peerTLS) serve(n *node.Node, l net.Listener, h http.Handler, logger *slog.Logger) (net.Listener, http.Handler, error) {
 	if p == nil {
 		if n.RequiresPeerTLS() {
-			return nil, nil, errors.New("the nodes of this cluster talk with TLS only: start this one as before, with --peer-cert-file, --peer-key-file, --peer-ca-file and --peer-name")
+			return nil, nil, errors.New("this cluster requires TLS between nodes: start this node with --peer-cert-file, --peer-key-file, --peer-ca-file and --peer-name, as before")
 		}
 		return l, h, nil
 	}
@@ -113,7 +113,8 @@ func (f *flags) warnIfOpen(n *node.Node, l *listeners, logger *slog.Logger) {
 		return
 	}
 	port := func(l net.Listener) int { return l.Addr().(*net.TCPAddr).Port }
-	logger.Warn("there are no passwords and no certificates: whoever reaches this machine can read and change all data, and remove it for good through the peer port; "+
-		"--bind 127.0.0.1 keeps others out, CONFIG SET requirepass sets a password, kvctl pki init makes certificates",
+	logger.Warn("no passwords or certificates are configured: anyone who can reach this machine can read and modify all data, "+
+		"and delete it permanently through the peer port; "+
+		"restrict access with --bind 127.0.0.1, set a password with CONFIG SET requirepass, and create certificates with kvctl pki init",
 		"data", []int{port(l.resp), port(l.cluster), port(l.http)}, "peer", port(l.peer))
 }

@@ -53,12 +53,12 @@ func (s single) founder() *cluster.Member {
 // found makes a cluster of one of a new node.
 func (s single) found(ctx context.Context, n *node.Node, name string, databases ring.Layout) error {
 	if err := os.MkdirAll(s.dir, 0o755); err != nil {
-		return fmt.Errorf("make the folder of the cluster's record: %w", err)
+		return fmt.Errorf("create the directory for the cluster record: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, foundTimeout)
 	defer cancel()
 	if err := s.coordinate(ctx, n, name, databases); err != nil {
-		return fmt.Errorf("make a cluster of this node: %w", err)
+		return fmt.Errorf("create a single-node cluster: %w", err)
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func (s single) update(ctx context.Context, n *node.Node, name string, logger *s
 		err = s.coordinate(ctx, n, name, record.Map.Databases)
 	}
 	if err != nil && ctx.Err() == nil && !errors.Is(err, errCoordinated) {
-		logger.Warn("the cluster does not know this node's present addresses", "error", err)
+		logger.Warn("cannot update this node's addresses in the cluster map", "error", err)
 	}
 }
 
@@ -90,15 +90,15 @@ func (f *flags) settle(ctx context.Context, n *node.Node, logger *slog.Logger) e
 	switch t, taken := n.Placement(); {
 	case taken:
 		if f.databases != ring.Spread && f.databases != t.Map.Databases {
-			logger.Warn("--databases is ignored: it is for a new cluster", "databases", t.Map.Databases)
+			logger.Warn("--databases is ignored: it applies only to a new cluster", "databases", t.Map.Databases)
 		}
 		go own.update(ctx, n, f.name, logger)
 	case f.single:
 		return own.found(ctx, n, f.name, f.databases)
 	case f.databases != ring.Spread:
-		return errors.New("--databases is for a node that makes a cluster of its own: add --single-node, or give it to kvctl coordinate")
+		return errors.New("--databases applies only to a single-node cluster: add --single-node, or pass it to kvctl coordinate")
 	default:
-		logger.Info("this node waits until a coordinator takes it into a cluster; for a store of its own start it with --single-node")
+		logger.Info("waiting for a coordinator to add this node to a cluster; to run standalone, start it with --single-node")
 	}
 	return nil
 }
@@ -115,7 +115,7 @@ func (f *flags) greet(w io.Writer, n *node.Node, l *listeners) {
 	fmt.Fprintf(w, "Try it:    redis-cli -p %d set apple 1\n", port(l.resp))
 	fmt.Fprintf(w, "Add nodes: kvctl coordinate --dir %[1]s --seeds %s=%s, then kvctl --dir %[1]s addnode\n",
 		absolute(own.dir), f.name, net.JoinHostPort(f.nearHost(), strconv.Itoa(port(l.peer))))
-	fmt.Fprintf(w, "Look:      http://localhost:%d in a browser\n", port(l.http))
+	fmt.Fprintf(w, "Console:   http://localhost:%d\n", port(l.http))
 }
 
 // nearHost is where this machine reaches the node.
@@ -134,7 +134,7 @@ func absolute(dir string) string {
 }
 
 // errCoordinated: kvctl coordinate runs on the record, and does what is needed.
-var errCoordinated = errors.New("another process coordinates the cluster")
+var errCoordinated = errors.New("another process is coordinating the cluster")
 
 // coordinate does what a coordinator does until all is as wanted.
 func (s single) coordinate(ctx context.Context, n *node.Node, name string, databases ring.Layout) error {

@@ -27,7 +27,7 @@ func (s sizeValue[N]) Set(text string) error {
 		n = int64(min(size, math.MaxInt64))
 	}
 	if err != nil {
-		return errors.New("want a size such as 512Mi, 2Gi or a number of bytes")
+		return errors.New("must be a size such as 512Mi or 2Gi, or a number of bytes")
 	}
 	*s.bytes = N(n)
 	return nil

@@ -23,7 +23,7 @@ const (
 )
 
 // errStoppedEarly: the process was to stop before the node had read its log.
-var errStoppedEarly = errors.New("stopped while the log was being read")
+var errStoppedEarly = errors.New("stopped while replaying the log")
 
 // whenFree opens what is on the node's volume. For that long it tries again while another process has it.
 func whenFree[T any](ctx context.Context, patience time.Duration, open func() (T, error)) (T, error) {
@@ -59,11 +59,11 @@ func openNode(ctx context.Context, o node.Options, patience time.Duration, logge
 		select {
 		case x := <-opened:
 			if errors.Is(x.err, fs.ErrPermission) {
-				return nil, fmt.Errorf("%w: choose a folder with --dir that user %d may write to", x.err, os.Getuid())
+				return nil, fmt.Errorf("%w: set --dir to a directory that user %d can write to", x.err, os.Getuid())
 			}
 			return x.n, x.err
 		case <-tell:
-			logger.Info("reading the log", "read", human(bytesRead()), "ofAbout", human(total))
+			logger.Info("replaying the log", "read", human(bytesRead()), "ofAbout", human(total))
 		case <-ctx.Done():
 			return nil, errStoppedEarly
 		}
@@ -104,5 +104,5 @@ func (p *watchPort) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		(*h).ServeHTTP(w, r)
 		return
 	}
-	http.Error(w, "starting: the log is being read", http.StatusServiceUnavailable)
+	http.Error(w, "starting: replaying the log", http.StatusServiceUnavailable)
 }

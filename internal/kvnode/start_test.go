@@ -47,7 +47,7 @@ func TestNobodyIsLetInBeforeTheLogWasRead(t *testing.T) {
 		return w
 	}
 	require.Equal(t, http.StatusServiceUnavailable, health().Code)
-	require.Contains(t, health().Body.String(), "the log is being read")
+	require.Contains(t, health().Body.String(), "replaying the log")
 	port.serve(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	require.Equal(t, http.StatusOK, health().Code)
 }

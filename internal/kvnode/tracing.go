@@ -52,7 +52,7 @@ func collectorOf(endpoint string, logger *slog.Logger) (*collector, error) {
 	}
 	u, err := url.Parse(endpoint)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return nil, fmt.Errorf("%s is %q: use the address of a collector for OTLP over HTTP, such as http://collector:4318", from, endpoint)
+		return nil, fmt.Errorf("%s is %q: use the URL of an OTLP/HTTP collector, such as http://collector:4318", from, endpoint)
 	}
 	if !complete {
 		u = u.JoinPath("v1/traces")
@@ -81,7 +81,7 @@ func (f *flags) traced(api http.Handler, logger *slog.Logger) (traced http.Handl
 		attribute.String("service.name", "ringkv"), attribute.String("service.instance.id", f.name), attribute.String("service.version", version.OfProgram()),
 	), resource.WithFromEnv())
 	if err != nil {
-		logger.Warn("traces lack a part of OTEL_RESOURCE_ATTRIBUTES", "error", err)
+		logger.Warn("ignoring an invalid part of OTEL_RESOURCE_ATTRIBUTES", "error", err)
 	}
 	provider := sdktrace.NewTracerProvider(sdktrace.WithBatcher(otlptrace.NewUnstarted(c)), sdktrace.WithResource(about))
 	return rpc.Trace(provider.Tracer("ringkv"), api), provider.Shutdown
@@ -98,9 +98,9 @@ func (c *collector) UploadTraces(ctx context.Context, spans []*tracepb.ResourceS
 	err := c.upload(ctx, spans)
 	if failing := err != nil; c.failing.Swap(failing) != failing {
 		if failing {
-			c.logger.Warn("traces are lost: the collector does not take them", "collector", c.shown, "error", err)
+			c.logger.Warn("dropping traces: export to the collector failed", "collector", c.shown, "error", err)
 		} else {
-			c.logger.Info("the collector takes traces again", "collector", c.shown)
+			c.logger.Info("trace export to the collector has recovered", "collector", c.shown)
 		}
 	}
 	return nil
@@ -122,7 +122,7 @@ func (c *collector) upload(ctx context.Context, spans []*tracepb.ResourceSpans) 
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode >= 300 {
-		return fmt.Errorf("it answers %s", answer.Status)
+		return fmt.Errorf("the collector returned %s", answer.Status)
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ type Authority struct {
 func NewAuthority(name string, now time.Time) (*Authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("make the key of an authority: %w", err)
+		return nil, fmt.Errorf("generate the CA key: %w", err)
 	}
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: name},
@@ -40,11 +40,11 @@ func NewAuthority(name string, now time.Time) (*Authority, error) {
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
-		return nil, fmt.Errorf("make the certificate of an authority: %w", err)
+		return nil, fmt.Errorf("create the CA certificate: %w", err)
 	}
 	certificate, err := x509.ParseCertificate(der)
 	if err != nil {
-		return nil, fmt.Errorf("read the new certificate of an authority: %w", err)
+		return nil, fmt.Errorf("parse the new CA certificate: %w", err)
 	}
 	return &Authority{certificate, key}, nil
 }
@@ -54,11 +54,11 @@ func NewAuthority(name string, now time.Time) (*Authority, error) {
 func ReadAuthority(certPEM, keyPEM []byte) (*Authority, error) {
 	pair, err := tls.X509KeyPair(certPEM, keyPEM)
 	if err != nil {
-		return nil, fmt.Errorf("the authority's certificate and its key: %w", err)
+		return nil, fmt.Errorf("load the CA certificate and key: %w", err)
 	}
 	key, ok := pair.PrivateKey.(crypto.Signer)
 	if !ok || !pair.Leaf.IsCA || pair.Leaf.KeyUsage != 0 && pair.Leaf.KeyUsage&x509.KeyUsageCertSign == 0 {
-		return nil, errors.New("the certificate is not that of an authority: it may not sign others (cert-manager makes one that may with isCA: true)")
+		return nil, errors.New("the certificate is not a CA and cannot sign other certificates (with cert-manager, set isCA: true)")
 	}
 	return &Authority{pair.Leaf, key}, nil
 }
@@ -76,11 +76,11 @@ func (a *Authority) Expires() time.Time { return a.certificate.NotAfter }
 // from now, but not longer than the authority.
 func (a *Authority) Issue(role Role, n Name, life time.Duration, now time.Time) (certPEM, keyPEM []byte, err error) {
 	if !now.Before(a.certificate.NotAfter) {
-		return nil, nil, fmt.Errorf("the authority ended at %s: make a new one", a.certificate.NotAfter.UTC().Format(time.RFC3339))
+		return nil, nil, fmt.Errorf("the CA expired at %s: create a new one", a.certificate.NotAfter.UTC().Format(time.RFC3339))
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, nil, fmt.Errorf("make a key: %w", err)
+		return nil, nil, fmt.Errorf("generate a key: %w", err)
 	}
 	ends := now.Add(life)
 	if ends.After(a.certificate.NotAfter) {
@@ -96,7 +96,7 @@ func (a *Authority) Issue(role Role, n Name, life time.Duration, now time.Time) 
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.certificate, key.Public(), a.key)
 	if err != nil {
-		return nil, nil, fmt.Errorf("make a certificate: %w", err)
+		return nil, nil, fmt.Errorf("create a certificate: %w", err)
 	}
 	keyPEM, err = encodeKey(key)
 	return encodeCertificate(der), keyPEM, err

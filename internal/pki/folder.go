@@ -29,7 +29,7 @@ func Init(dir, name string, life time.Duration, now time.Time) (Name, error) {
 	if authority != nil {
 		was := authority.certificate.Subject.CommonName
 		if name = cmp.Or(name, was); name != was {
-			return Name{}, fmt.Errorf("%s is for cluster %s: use another folder for %s", dir, was, name)
+			return Name{}, fmt.Errorf("%s belongs to cluster %s: use another directory for %s", dir, was, name)
 		}
 	}
 	n, err := ParseName(cmp.Or(name, defaultName))
@@ -74,7 +74,7 @@ func authorityIn(dir string) (*Authority, error) {
 	}
 	keyPEM, err := os.ReadFile(filepath.Join(dir, "ca.key"))
 	if err != nil {
-		return nil, fmt.Errorf("the authority's key is needed to sign certificates: %w", err)
+		return nil, fmt.Errorf("the CA key is required to sign certificates: %w", err)
 	}
 	a, err := ReadAuthority(certPEM, keyPEM)
 	if err != nil {

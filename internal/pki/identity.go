@@ -36,7 +36,7 @@ func (i *Identity) Identity() *Identity { return i }
 func ReadIdentity(certPEM, keyPEM, caPEM []byte) (*Identity, error) {
 	pair, err := tls.X509KeyPair(certPEM, keyPEM)
 	if err != nil {
-		return nil, fmt.Errorf("the certificate and its key: %w", err)
+		return nil, fmt.Errorf("load the certificate and key: %w", err)
 	}
 	i := &Identity{certificate: pair, pool: x509.NewCertPool()}
 	for block, rest := pem.Decode(caPEM); block != nil; block, rest = pem.Decode(rest) {
@@ -45,13 +45,13 @@ func ReadIdentity(certPEM, keyPEM, caPEM []byte) (*Identity, error) {
 		}
 		authority, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
-			return nil, fmt.Errorf("the authorities: %w", err)
+			return nil, fmt.Errorf("load the CA certificates: %w", err)
 		}
 		i.authorities = append(i.authorities, authority)
 		i.pool.AddCert(authority)
 	}
 	if len(i.authorities) == 0 {
-		return nil, errors.New("the authorities: no certificate in PEM")
+		return nil, errors.New("load the CA certificates: no PEM certificate found")
 	}
 	return i, nil
 }
@@ -81,7 +81,7 @@ func (i *Identity) Check(n Name, role Role, now time.Time) error {
 		if len(leaf.DNSNames) > 0 {
 			names = strings.Join(leaf.DNSNames, ", ")
 		}
-		return fmt.Errorf("the certificate needs the DNS name %s and no other role's; it has: %s", n.DNS(role), names)
+		return fmt.Errorf("the certificate must have the DNS name %s and no name of another role; it has: %s", n.DNS(role), names)
 	}
 	uses := []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
 	if role == RoleNode {
@@ -100,9 +100,9 @@ func (i *Identity) Check(n Name, role Role, now time.Time) error {
 		})
 		switch invalid, ok := errors.AsType[x509.CertificateInvalidError](err); {
 		case ok && invalid.Reason == x509.IncompatibleUsage:
-			return errors.New("the certificate needs the extended key usages clientAuth and, for nodes, serverAuth")
+			return errors.New("the certificate must have the extended key usage clientAuth and, for nodes, serverAuth")
 		case err != nil:
-			return fmt.Errorf("the certificate is not of the authorities that are trusted: %w", err)
+			return fmt.Errorf("the certificate is not signed by a trusted CA: %w", err)
 		}
 	}
 	if now.Before(leaf.NotBefore) || now.After(leaf.NotAfter) {
@@ -117,9 +117,9 @@ type OutOfTime struct{ Begins, Ends, Now time.Time }
 func (e *OutOfTime) Error() string {
 	now := e.Now.UTC().Format(time.RFC3339)
 	if e.Now.Before(e.Begins) {
-		return fmt.Sprintf("the certificate begins at %s, and the clock says %s: set the clock", e.Begins.UTC().Format(time.RFC3339), now)
+		return fmt.Sprintf("the certificate is not valid until %s, and the current time is %s: check the clock", e.Begins.UTC().Format(time.RFC3339), now)
 	}
-	return fmt.Sprintf("the certificate ended at %s, and the clock says %s: renew it, or set the clock", e.Ends.UTC().Format(time.RFC3339), now)
+	return fmt.Sprintf("the certificate expired at %s, and the current time is %s: renew it, or check the clock", e.Ends.UTC().Format(time.RFC3339), now)
 }
 
 // Files are in PEM.
@@ -155,7 +155,7 @@ func (f Files) Open(n Name, role Role, logger *slog.Logger) (*Watched, error) {
 			return nil, err
 		}
 		if err := i.Check(n, role, time.Now()); errors.As(err, new(*OutOfTime)) {
-			logger.Warn("nobody takes this certificate as it is", "file", f.Cert, "reason", err)
+			logger.Warn("peers will reject this certificate", "file", f.Cert, "reason", err)
 		} else if err != nil {
 			return nil, err
 		}

@@ -147,19 +147,19 @@ func TestACertificateSaysWhyItWillNotDo(t *testing.T) {
 	now := time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 	i := identity(t, ours, pki.RoleNode, demo, now, ours)
 	require.NoError(t, i.Check(demo, pki.RoleNode, now))
-	require.ErrorContains(t, i.Check(demo, pki.RoleViewer, now), "needs the DNS name viewer.demo.shop.ringkv.internal and no other role's; it has: node.demo.shop.ringkv.internal")
-	require.ErrorContains(t, identity(t, ours, pki.RoleNode, demo, now, strange).Check(demo, pki.RoleNode, now), "not of the authorities")
+	require.ErrorContains(t, i.Check(demo, pki.RoleViewer, now), "must have the DNS name viewer.demo.shop.ringkv.internal and no name of another role; it has: node.demo.shop.ringkv.internal")
+	require.ErrorContains(t, identity(t, ours, pki.RoleNode, demo, now, strange).Check(demo, pki.RoleNode, now), "not signed by a trusted CA")
 	err := i.Check(demo, pki.RoleNode, now.Add(48*time.Hour))
 	require.ErrorAs(t, err, new(*pki.OutOfTime))
-	require.ErrorContains(t, err, "ended at 2030-01-03T03:04:05Z, and the clock says 2030-01-04T03:04:05Z")
-	require.ErrorContains(t, i.Check(demo, pki.RoleNode, now.Add(-48*time.Hour)), "begins at 2030-01-02T02:04:05Z, and the clock says 2029-12-31")
+	require.ErrorContains(t, err, "expired at 2030-01-03T03:04:05Z, and the current time is 2030-01-04T03:04:05Z")
+	require.ErrorContains(t, i.Check(demo, pki.RoleNode, now.Add(-48*time.Hour)), "not valid until 2030-01-02T02:04:05Z, and the current time is 2029-12-31")
 
 	_, _, err = ours.Issue(pki.RoleNode, demo, time.Hour, now.AddDate(20, 0, 0))
-	require.ErrorContains(t, err, "the authority ended")
+	require.ErrorContains(t, err, "the CA expired")
 	cert, key, err := ours.Issue(pki.RoleNode, demo, time.Hour, now)
 	require.NoError(t, err)
 	_, err = pki.ReadAuthority(cert, key)
-	require.ErrorContains(t, err, "not that of an authority")
+	require.ErrorContains(t, err, "is not a CA")
 }
 
 func TestReplacedFilesAreUsedForTheNextConnection(t *testing.T) {
@@ -179,7 +179,7 @@ func TestReplacedFilesAreUsedForTheNextConnection(t *testing.T) {
 	write(pki.Name{Cluster: "other", Namespace: "shop"}, time.Hour)
 	_, err := files.Open(demo, pki.RoleNode, logger)
 	require.ErrorContains(t, err, "node.crt")
-	require.ErrorContains(t, err, "needs the DNS name node.demo.shop")
+	require.ErrorContains(t, err, "must have the DNS name node.demo.shop")
 
 	write(demo, -time.Minute) // a node starts with it, and is renewed
 	source, err := files.Open(demo, pki.RoleNode, logger)

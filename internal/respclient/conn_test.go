@@ -68,7 +68,7 @@ func TestWhatIsNoRedisServerIsFoundOut(t *testing.T) {
 	for _, answer := range []string{"HTTP/1.1 400 Bad Request\r\n", "$x\r\n", "$-2\r\n", "$3\r\nabcde", "*9999999999\r\n", "\r\n", "+OK\n", strings.Repeat("*1\r\n", 1000)} {
 		_, err := answering(t, answer).Do(t.Context(), "GET", "k")
 		require.ErrorIs(t, err, ErrProtocol, "%q", answer)
-		require.Equal(t, strings.HasPrefix(answer, "HTTP"), strings.Contains(err.Error(), "this port is for HTTP"), err)
+		require.Equal(t, strings.HasPrefix(answer, "HTTP"), strings.Contains(err.Error(), "this is an HTTP port"), err)
 	}
 }
 

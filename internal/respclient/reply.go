@@ -13,7 +13,7 @@ import (
 
 // ErrProtocol marks bytes that are no RESP2: the peer is no Redis server, or the
 // connection is out of step. It is of no more use.
-var ErrProtocol = errors.New("not an answer of a Redis server")
+var ErrProtocol = errors.New("not a valid Redis reply")
 
 // The kinds of replies: their first byte on the wire.
 const (
@@ -92,7 +92,7 @@ func (r *Reply) read(in *bufio.Reader, depth int) error {
 			return err
 		}
 		if depth == maxDepth {
-			return fmt.Errorf("%w: arrays in more than %d arrays", ErrProtocol, maxDepth)
+			return fmt.Errorf("%w: arrays nested more than %d levels deep", ErrProtocol, maxDepth)
 		}
 		for range n {
 			r.Elements = append(r.Elements, Reply{})
@@ -103,7 +103,7 @@ func (r *Reply) read(in *bufio.Reader, depth int) error {
 		return nil
 	default:
 		if bytes.HasPrefix(line, []byte("HTTP/")) {
-			return fmt.Errorf("%w: %q: this port is for HTTP, Redis clients have another one", ErrProtocol, line)
+			return fmt.Errorf("%w: %q: this is an HTTP port, use the Redis port", ErrProtocol, line)
 		}
 		return fmt.Errorf("%w: %q", ErrProtocol, line)
 	}
@@ -119,7 +119,7 @@ func (r *Reply) readBulk(in *bufio.Reader, n int) error {
 		}
 	}
 	if !bytes.HasSuffix(r.Text, []byte("\r\n")) {
-		return fmt.Errorf("%w: no end after %d bytes", ErrProtocol, n)
+		return fmt.Errorf("%w: missing terminator after %d bytes", ErrProtocol, n)
 	}
 	r.Text = r.Text[:n]
 	return nil

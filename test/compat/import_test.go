@@ -71,7 +71,7 @@ func (f *following) wait(t *testing.T) string {
 func (f *following) interrupt(t *testing.T) {
 	t.Helper()
 	require.NoError(t, f.cmd.Process.Signal(os.Interrupt))
-	require.Contains(t, f.wait(t), "stopped: run it again")
+	require.Contains(t, f.wait(t), "interrupted: run the command again")
 }
 
 func (c *ownCluster) awaitKey(t *testing.T, key string) {
@@ -134,7 +134,7 @@ func TestCutoverBringsEveryChange(t *testing.T) {
 
 		sendLines(t, s.Client, "XGROUP DESTROY three g", "FUNCTION DELETE dropped")
 		loadLibrary(t, s, "alibrary", 2)
-		require.Contains(t, c.kvctlFails(t, "import", s.url(), "--cutover"), "was made with --skip-db 9")
+		require.Contains(t, c.kvctlFails(t, "import", s.url(), "--cutover"), "was started with --skip-db 9")
 		out := c.kvctlFails(t, "import", s.url(), "--cutover", "--skip-db", "9", "--hold", "1ms")
 		require.Contains(t, out, "a longer --hold")
 		require.Contains(t, c.kvctl(t, "import", s.url(), "--cutover", "--skip-db", "9", "--hold", "1h"), "Switch your clients now")
@@ -143,7 +143,7 @@ func TestCutoverBringsEveryChange(t *testing.T) {
 
 		sendLines(t, c.Client, "XGROUP SETID one new 0", "PERSIST astring")
 		out = c.kvctlFails(t, "import", s.url(), "--cutover", "--skip-db", "9", "--hold", "1h")
-		require.Regexp(t, `something else in 2 keys: ("one", "astring"|"astring", "one")`, out)
+		require.Regexp(t, `a different value for 2 keys: ("one", "astring"|"astring", "one")`, out)
 		requireWritable(t, s)
 	})
 }
@@ -179,8 +179,8 @@ func TestWhatOnlyRedis8HasIsNamed(t *testing.T) {
 	want := dataOf(t, s.address)
 	sendLines(t, s.Client, "MULTI", "VADD vectors VALUES 2 1 2 e", "ARSET array 0 a 1 1.5 a-longer-element", "EXEC", "SAVE")
 	out := f.wait(t)
-	require.Contains(t, out, `"vectors" (a cluster has no type module; leave it out with --skip-types module)`)
-	require.Contains(t, out, `"array" (a cluster has no type array`)
+	require.Contains(t, out, `"vectors" (ringkv does not support the type module; skip it with --skip-types module)`)
+	require.Contains(t, out, `"array" (ringkv does not support the type array`)
 	require.Contains(t, c.kvctlFails(t, "import", s.url(), "--cutover", "--skip-types", "array"), `"vectors"`)
 
 	for _, from := range [][]string{{s.url(), "--cutover"}, {filepath.Join(s.dir, "dump.rdb")}, {s.url(), "--scan"}} {
@@ -241,7 +241,7 @@ func TestARedisClusterIsImportedWithOneCommand(t *testing.T) {
 			require.Equal(t, dataOf(t, a.address, b.address), dataOf(t, c.address), flag)
 		}
 		c.wipe(t)
-		require.Contains(t, c.kvctl(t, "import", a.url(), "--only-node"), "The other primaries of its Redis Cluster are left out")
+		require.Contains(t, c.kvctl(t, "import", a.url(), "--only-node"), "The other primaries of its Redis Cluster are skipped")
 		require.Equal(t, dataOf(t, a.address), dataOf(t, c.address))
 
 		c.wipe(t)

@@ -123,7 +123,7 @@ func TestEveryPathCarriesEverything(t *testing.T) {
 		path{"point in time", restored(cluster.RestoreWish{At: cluster.MillisOf(filled)})},
 		path{"restore-keys", func(t *testing.T) string {
 			sendLines(t, source.Client, "XACK events g 500-1")
-			require.Contains(t, source.kvctl(t, "restore-keys", "--prefix", "", "--at", at), "0 had gone, 1 had changed")
+			require.Contains(t, source.kvctl(t, "restore-keys", "--prefix", "", "--at", at), "0 had been deleted, 1 changed")
 			source.wipe(t)
 			source.kvctl(t, "restore-keys", "--prefix", "", "--at", "full")
 			return source.address

@@ -134,7 +134,7 @@ func TestNodesThatSomebodyElseRunsAreCoordinated(t *testing.T) {
 	c.nodes[3].start()
 	out, err := c.kvctl("addnode", "n4")
 	require.Error(t, err)
-	require.Contains(t, out, "say where its peer port is")
+	require.Contains(t, out, "specify its peer address")
 	c.must("addnode", "n4", fmt.Sprintf("127.0.0.1:%d", c.port+31))
 	require.NotZero(t, c.status().Node("n4").Replicas)
 	c.must("removenode", "n1")

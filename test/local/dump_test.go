@@ -22,7 +22,7 @@ func TestWhatIsDumpedIsRestoredWhole(t *testing.T) {
 `
 	out, code := c.exitCode(older, "restore", "-")
 	require.Zero(t, code, out)
-	require.Contains(t, out, "2 keys restored, 1 left out")
+	require.Contains(t, out, "2 keys restored, 1 skipped as expired")
 
 	var long []string
 	for i := range 2500 {
@@ -78,8 +78,8 @@ func TestWhatIsDumpedIsRestoredWhole(t *testing.T) {
 	out, code = c.exitCode("", "get", "new", "--at", "good")
 	require.Equal(t, 1, code, out)
 	changes := c.must("restore-keys", "--prefix", "", "--at", "good", "--dry-run")
-	require.Regexp(t, `^changed cart\ngone    jobs\nsince .* UTC, 1 key gone and 1 changed; nothing was restored\n$`, changes)
-	require.Contains(t, c.must("restore-keys", "--prefix", "", "--at", "latest"), "2 keys as at")
+	require.Regexp(t, `^changed cart\ndeleted jobs\nsince .* UTC, 1 key deleted and 1 changed; nothing was restored\n$`, changes)
+	require.Contains(t, c.must("restore-keys", "--prefix", "", "--at", "latest"), "2 keys restored as of")
 	require.Equal(t, "new -> 1\n", c.must("get", "new"), "what came later stays")
 	c.must("redis", "DEL", "new")
 	require.True(t, slices.Equal(before, dump()))

@@ -36,7 +36,7 @@ func TestPutGetAndDelSayWhatBecameOfEveryCopy(t *testing.T) {
 	c := start(t)
 	out, code := c.exitCode("", "put", "apple", "123")
 	require.Zero(t, code, out)
-	require.Regexp(t, `^Replicas for key apple: n\d n\d n\d \(slot 7092, partition 0; n\d leads it\)\n`, out)
+	require.Regexp(t, `^Replicas for key apple: n\d n\d n\d \(slot 7092, partition 0; n\d is the leader\)\n`, out)
 	for _, n := range []string{"n1", "n2", "n3"} {
 		require.Contains(t, out, "["+n+"] PUT apple = 123 -> ok, version 1")
 	}
@@ -88,12 +88,12 @@ func TestANodeThatIsDownIsPassedOver(t *testing.T) {
 
 	out, code := c.exitCode("", "get", "apple")
 	require.Zero(t, code, out)
-	require.Regexp(t, "(?m)^"+traced.Asked+` is down, asked n\d$`, out)
+	require.Regexp(t, "(?m)^"+traced.Asked+` is down, trying n\d$`, out)
 	require.Contains(t, out, "apple -> 123\n")
 	out, code = c.exitCode("", "put", "apple", "124")
 	require.Zero(t, code, out)
 	require.Equal(t, 2, strings.Count(out, "PUT apple = 124 -> ok, version 2"), out)
-	require.Contains(t, out, "["+traced.Asked+"] PUT apple = 124 -> down, gets it when it is back")
+	require.Contains(t, out, "["+traced.Asked+"] PUT apple = 124 -> down, will catch up when it returns")
 
 	out, code = c.exitCode("", "doctor")
 	require.Equal(t, 1, code)
@@ -129,9 +129,9 @@ get never
 `, "shell")
 	require.Zero(t, code, out)
 	for _, want := range []string{
-		"Replicas for key apple: ", "apple -> 123\n", "Rebalancing for 2 copies of every key...\n", "Rebalancing after adding node n4...\n",
+		"Replicas for key apple: ", "apple -> 123\n", "Rebalancing to 2 replicas per partition...\n", "Rebalancing after adding node n4...\n",
 		"[Rebalance] Copied partition", "[Rebalance] Removed partition", "[Coordinator] Starting rebalance...\n",
-		"replication factor  2\n", `two words -> and "more"` + "\n", "QUEUED\n1) OK\npear -> -5\n", "[Rebalance] node n4 is gone\n",
+		"replication factor  2\n", `two words -> and "more"` + "\n", "QUEUED\n1) OK\npear -> -5\n", "[Rebalance] node n4 removed\n",
 	} {
 		require.Contains(t, out, want)
 	}
@@ -143,7 +143,7 @@ get never
 	require.Equal(t, 1, code)
 	require.Contains(t, out, `line 1: unknown command "nonsense"`)
 	require.Contains(t, out, "[n")
-	require.Contains(t, out, "line 4: replication factor 9 is more than the 3 nodes: add nodes first")
+	require.Contains(t, out, "line 4: replication factor 9 exceeds the number of nodes (3): add nodes first")
 	c.stop()
 }
 

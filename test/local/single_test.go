@@ -84,11 +84,11 @@ func TestWhatKeepsANodeFromStartingIsSaidClearly(t *testing.T) {
 		code int
 		says string
 	}{
-		{append([]string{"--dir", t.TempDir(), "--resp-port", port}, free...), 1, "port " + port + " is taken: choose another one with --resp-port"},
+		{append([]string{"--dir", t.TempDir(), "--resp-port", port}, free...), 1, "port " + port + " is in use: choose another with --resp-port"},
 		{append([]string{"--dir", "/proc/nowhere", "--resp-port=0"}, free...), 1, "make the data directory"},
 		{[]string{"--no-such-flag"}, 2, "unknown flag"},
 		{[]string{"--max-connections=0"}, 2, "use 1 or more"},
-		{[]string{"data"}, 2, `"data" is no flag`},
+		{[]string{"data"}, 2, `unexpected argument "data"`},
 	} {
 		cmd := exec.Command(filepath.Join(binaries, "kvnode"), c.args...)
 		cmd.Dir = t.TempDir()

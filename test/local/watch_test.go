@@ -96,6 +96,6 @@ func TestAWatchOfKeysMissesNothingWhileNodesEnd(t *testing.T) {
 
 	out, code := c.exitCode("", "watch", key, "--prefix", prefix)
 	require.Equal(t, 2, code)
-	require.Contains(t, out, "give either KEY or --prefix")
+	require.Contains(t, out, "specify either KEY or --prefix")
 	c.stop()
 }

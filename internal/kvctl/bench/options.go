@@ -85,40 +85,40 @@ const maxValueBytes = 64 << 20
 // Check says what is wrong with the options.
 func (o *Options) Check() error {
 	if len(o.Addresses) == 0 {
-		return errors.New("no address to measure")
+		return errors.New("at least one address is required")
 	}
 	for _, a := range o.Addresses {
 		if _, port, err := net.SplitHostPort(a); err != nil || port == "" {
-			return fmt.Errorf("address %q: want host:port", a)
+			return fmt.Errorf("address %q: must be host:port", a)
 		}
 	}
 	switch {
 	case o.Connections < 1 || o.Connections > 10_000:
-		return fmt.Errorf("%d connections: want 1 to 10000", o.Connections)
+		return fmt.Errorf("%d connections: must be 1 to 10000", o.Connections)
 	case o.Pipeline < 1 || o.Pipeline > 100_000:
-		return fmt.Errorf("pipeline %d: want 1 to 100000", o.Pipeline)
+		return fmt.Errorf("pipeline %d: must be 1 to 100000", o.Pipeline)
 	case o.Rate < 0 || math.IsNaN(o.Rate) || math.IsInf(o.Rate, 0):
-		return fmt.Errorf("rate %v: want commands a second, or 0 for as many as the server takes", o.Rate)
+		return fmt.Errorf("rate %v: must be a number of commands per second, or 0 for no limit", o.Rate)
 	case o.Duration < 0 || o.Warmup < 0:
 		return errors.New("duration and warmup must not be negative")
 	case o.Duration == 0 && o.Count == 0:
-		return errors.New("a duration or a count must end the measurement")
+		return errors.New("either a duration or a count is required")
 	case o.Keys < 1:
-		return fmt.Errorf("%d keys: want at least 1", o.Keys)
+		return fmt.Errorf("%d keys: must be at least 1", o.Keys)
 	case o.Distribution != Uniform && o.Distribution != Zipf && o.Distribution != Sequential:
-		return fmt.Errorf("distribution %q: want uniform, zipf or sequential", o.Distribution)
+		return fmt.Errorf("distribution %q: must be uniform, zipf or sequential", o.Distribution)
 	case o.Distribution == Zipf && !(o.Skew > 0 && o.Skew < 1):
-		return fmt.Errorf("skew %v: want above 0 and below 1", o.Skew)
+		return fmt.Errorf("skew %v: must be greater than 0 and less than 1", o.Skew)
 	case o.MinValueBytes < 0 || o.MaxValueBytes < o.MinValueBytes || o.MaxValueBytes > maxValueBytes:
-		return fmt.Errorf("values of %d to %d bytes: want 0 to %d, the smaller first", o.MinValueBytes, o.MaxValueBytes, maxValueBytes)
+		return fmt.Errorf("values of %d to %d bytes: must be 0 to %d, with the minimum first", o.MinValueBytes, o.MaxValueBytes, maxValueBytes)
 	case !(o.ReadFraction >= 0 && o.ReadFraction <= 1):
-		return fmt.Errorf("read fraction %v: want 0 to 1", o.ReadFraction)
+		return fmt.Errorf("read fraction %v: must be 0 to 1", o.ReadFraction)
 	case o.ClusterMode && o.Dial != nil:
-		return errors.New("only Redis has a cluster mode")
+		return errors.New("cluster mode requires the Redis protocol")
 	case o.TTL < 0 || o.TTL > 0 && o.TTL < time.Millisecond:
-		return fmt.Errorf("time to live %v: want at least a millisecond, or 0 for ever", o.TTL)
+		return fmt.Errorf("time to live %v: must be at least a millisecond, or 0 for no expiry", o.TTL)
 	case o.Timeout <= 0:
-		return fmt.Errorf("timeout %v: want a positive one", o.Timeout)
+		return fmt.Errorf("timeout %v: must be positive", o.Timeout)
 	}
 	return nil
 }

@@ -153,7 +153,7 @@ func (r *Result) drawPercentiles(c canvas) {
 
 func (r *Result) drawTimeline(c canvas) {
 	c.text(panelLeft, bottomPanel-14, 15, start, "#1b2733", "over time")
-	c.text(panelLeft+panelWidth, bottomPanel-14, 13, end, "#5b6875", "bars: operations a second; dark line: p99; light line: p50")
+	c.text(panelLeft+panelWidth, bottomPanel-14, 13, end, "#5b6875", "bars: operations per second; dark line: p99; light line: p50")
 	var values []float64
 	most := 1.0
 	for _, second := range r.Timeline {
@@ -181,5 +181,5 @@ func (r *Result) drawTimeline(c canvas) {
 	for i := 0; i < len(r.Timeline); i += every {
 		c.text(panelLeft+step*(float64(i)+0.5), bottomPanel+panelHeight+18, 12, middle, "#5b6875", fmt.Sprintf("%.0fs", r.Timeline[i].At-r.Options.Warmup.Seconds()))
 	}
-	c.text(panelLeft+panelWidth, bottomPanel+panelHeight+38, 12, end, "#5b6875", fmt.Sprintf("most in a second: %s", units.Count(int64(most))))
+	c.text(panelLeft+panelWidth, bottomPanel+panelHeight+38, 12, end, "#5b6875", fmt.Sprintf("peak: %s/s", units.Count(int64(most))))
 }

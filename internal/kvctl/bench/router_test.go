@@ -166,9 +166,9 @@ func TestWhatIsNoClusterIsAClearError(t *testing.T) {
 	o.ClusterMode = true
 	for answer, want := range map[string]string{
 		"-ERR This instance has cluster support disabled\r\n": "cluster support disabled",
-		"*0\r\n": "no server has slot 0",
-		"*1\r\n*3\r\n:0\r\n:99999\r\n*2\r\n$1\r\nh\r\n:1\r\n": "not an answer of a Redis server",
-		"*1\r\n*1\r\n:0\r\n": "not an answer of a Redis server",
+		"*0\r\n": "no server serves slot 0",
+		"*1\r\n*3\r\n:0\r\n:99999\r\n*2\r\n$1\r\nh\r\n:1\r\n": "not a valid Redis reply",
+		"*1\r\n*1\r\n:0\r\n": "not a valid Redis reply",
 	} {
 		s.mu.Lock()
 		s.route = func([]string) string { return answer }

@@ -302,14 +302,14 @@ func TestWhereNothingListensIsAClearError(t *testing.T) {
 	_, err := Run(t.Context(), o, nil)
 	require.ErrorContains(t, err, "connection refused")
 	for want, spoil := range map[string]func(*Options){
-		"no address":      func(o *Options) { o.Addresses = nil },
-		"want host:port":  func(o *Options) { o.Addresses = []string{"localhost"} },
-		"0 connections":   func(o *Options) { o.Connections = 0 },
-		"must end":        func(o *Options) { o.Count = 0 },
-		"distribution":    func(o *Options) { o.Distribution = "normal" },
-		"skew 1":          func(o *Options) { o.Distribution, o.Skew = Zipf, 1 },
-		"read fraction 2": func(o *Options) { o.ReadFraction = 2 },
-		"values of 9":     func(o *Options) { o.MinValueBytes, o.MaxValueBytes = 9, 3 },
+		"at least one address":  func(o *Options) { o.Addresses = nil },
+		"must be host:port":     func(o *Options) { o.Addresses = []string{"localhost"} },
+		"0 connections":         func(o *Options) { o.Connections = 0 },
+		"a duration or a count": func(o *Options) { o.Count = 0 },
+		"distribution":          func(o *Options) { o.Distribution = "normal" },
+		"skew 1":                func(o *Options) { o.Distribution, o.Skew = Zipf, 1 },
+		"read fraction 2":       func(o *Options) { o.ReadFraction = 2 },
+		"values of 9":           func(o *Options) { o.MinValueBytes, o.MaxValueBytes = 9, 3 },
 	} {
 		o := options(s)
 		spoil(&o)

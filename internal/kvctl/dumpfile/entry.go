@@ -69,7 +69,7 @@ func (r *Record) fill(s *keyspace.Stream) error {
 	for i, e := range r.Elements {
 		id, err := idOf("name", string(bytesOf(e.Name, e.NameBase64)))
 		if err == nil && id.Compare(previous) <= 0 {
-			err = fmt.Errorf("ID %s is not above %s", id.Append(nil), previous.Append(nil))
+			err = fmt.Errorf("ID %s is not greater than %s", id.Append(nil), previous.Append(nil))
 		}
 		if err != nil {
 			return fmt.Errorf("element %d: %w", i+1, err)
@@ -138,7 +138,7 @@ func addGroup(s *keyspace.Stream, given *rpc.GroupJSON) error {
 func idOf(field, text string) (keyspace.ID, error) {
 	id, ok := keyspace.ParseID([]byte(text))
 	if !ok {
-		return id, fmt.Errorf("%q is %q: give an ID such as 1-0", field, text)
+		return id, fmt.Errorf("%q is %q: use an ID such as 1-0", field, text)
 	}
 	return id, nil
 }

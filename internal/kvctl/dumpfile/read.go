@@ -46,7 +46,7 @@ func eachValue(in io.Reader, f func(line int, text []byte) error) error {
 	decoder, values, inArray := json.NewDecoder(lines), 0, false
 	malformed := func(err error) error {
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-			err = errors.New("the file ends in the middle")
+			err = errors.New("the file is truncated")
 		}
 		return notARecord(lines.at(decoder.InputOffset()), err)
 	}

@@ -105,7 +105,7 @@ func parse(number int, text []byte) (*Record, error) {
 	}
 	switch {
 	case l.Page != "":
-		return nil, fmt.Errorf("line %d says that there is more: this dump is a part of one, made with a limit", number)
+		return nil, fmt.Errorf("line %d indicates more pages: this dump is incomplete because it was created with a limit", number)
 	case l.Key == nil && l.KeyBase64 == nil:
 		return nil, notARecord(number, errors.New("it has no key"))
 	case r.Type == "" && l.Value == nil && l.ValueBase64 == nil:
@@ -127,9 +127,9 @@ func (l *line) check(r *Record) (err error) {
 	case l.DB < 0 || l.DB >= ring.Databases:
 		return fmt.Errorf(`"db" is %d: use 0 to %d`, l.DB, ring.Databases-1)
 	case len(r.Name.Key) > rpc.MaxKeyBytes || ring.IsMarked([]byte(r.Name.Key)):
-		return fmt.Errorf("the key is reserved or has more than %d bytes: copy it with export and import", rpc.MaxKeyBytes)
+		return fmt.Errorf("the key is reserved or longer than %d bytes: copy it with export and import", rpc.MaxKeyBytes)
 	case len(r.Value) > rpc.MaxValueBytes:
-		return fmt.Errorf("the value has more than %d bytes", rpc.MaxValueBytes)
+		return fmt.Errorf("the value is larger than %d bytes", rpc.MaxValueBytes)
 	case isCollection && len(r.Value) > 0:
 		return fmt.Errorf(`a %s has "elements", not a "value"`, r.Type)
 	case !isCollection && l.Continued:
@@ -148,7 +148,7 @@ func expiryOf(text string) (time.Time, error) {
 	}
 	at, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil || at.UnixMilli() <= 0 {
-		return at, fmt.Errorf(`"expires" is %q: give a time such as 2030-01-31T12:00:00Z`, text)
+		return at, fmt.Errorf(`"expires" is %q: use a time such as 2030-01-31T12:00:00Z`, text)
 	}
 	return at, nil
 }
@@ -195,9 +195,9 @@ func checkElement(kind string, e *rpc.ElementJSON) error {
 	}
 	switch {
 	case e.Name != nil && e.NameBase64 != nil, e.Value != nil && e.ValueBase64 != nil:
-		return errors.New("give text or base64, not both")
+		return errors.New("specify text or base64, not both")
 	case e.Expires != "" && kind != "hash":
-		return errors.New(`only the fields of a hash have "expires"`)
+		return errors.New(`only hash fields can have "expires"`)
 	}
 	for i := range e.Fields {
 		if err := checkElement("hash", &e.Fields[i]); err != nil {
@@ -210,7 +210,7 @@ func checkElement(kind string, e *rpc.ElementJSON) error {
 
 func exactlyOne(field string, text *string, decoded []byte) error {
 	if (text == nil) == (decoded == nil) {
-		return fmt.Errorf("give either %q or %q", field, field+"Base64")
+		return fmt.Errorf("specify either %q or %q", field, field+"Base64")
 	}
 	return nil
 }
@@ -231,7 +231,7 @@ func plainError(err error) error {
 	case mismatch.Field == "":
 		return fmt.Errorf("unexpected JSON %s", mismatch.Value)
 	}
-	return fmt.Errorf("%q cannot be this JSON %s", mismatch.Field, mismatch.Value)
+	return fmt.Errorf("%q cannot be a JSON %s", mismatch.Field, mismatch.Value)
 }
 
 // Digests maps keys and libraries to a hash of their contents.

@@ -13,10 +13,10 @@ import (
 )
 
 // ErrUnknown means that a write may have been executed or not.
-var ErrUnknown = errors.New("the outcome is not known: it may have been written or not; read the key before you write it again")
+var ErrUnknown = errors.New("the outcome is unknown: the write may or may not have been applied; read the key before you retry")
 
 // ErrNoNode means that no node took the command, so that it did not happen.
-var ErrNoNode = errors.New("no node takes the command")
+var ErrNoNode = errors.New("no node accepted the command")
 
 // copiesWait is how long a write waits for the copies beyond those that made it
 // acknowledged, only to tell of them.
@@ -123,7 +123,7 @@ func (tr *Trace) send(ctx context.Context, write bool, words ...string) (*respcl
 		tr.Down = append(tr.Down, Down{Node: node, Reason: err.Error()})
 	}
 	if last == nil {
-		return nil, fmt.Errorf("%w: none answers", ErrNoNode)
+		return nil, fmt.Errorf("%w: no node responds", ErrNoNode)
 	}
 	return nil, fmt.Errorf("%w: %w", ErrNoNode, last)
 }

@@ -14,9 +14,9 @@ func (tr *Trace) PrintReplicas(w io.Writer) {
 	for _, c := range tr.Copies {
 		names = append(names, c.Node)
 	}
-	leader := "no node leads it at the moment"
+	leader := "no leader right now"
 	if tr.Leader != "" {
-		leader = tr.Leader + " leads it"
+		leader = tr.Leader + " is the leader"
 	}
 	fmt.Fprintf(w, "Replicas for key %s: %s (slot %d, partition %d; %s)\n", tr.Key, strings.Join(names, " "), tr.Slot, tr.Partition, leader)
 }
@@ -31,7 +31,7 @@ func (tr *Trace) PrintFallback(w io.Writer) {
 		if next == "" {
 			fmt.Fprintf(w, "%s is down (%s)\n", d.Node, d.Reason)
 		} else {
-			fmt.Fprintf(w, "%s is down, asked %s\n", d.Node, next)
+			fmt.Fprintf(w, "%s is down, trying %s\n", d.Node, next)
 		}
 	}
 }
@@ -45,9 +45,9 @@ func (tr *Trace) PrintPut(w io.Writer, value string) {
 			case s.Found && s.Version >= written:
 				return fmt.Sprintf("ok, version %d", s.Version)
 			case s.Found:
-				return fmt.Sprintf("still version %d, behind", s.Version)
+				return fmt.Sprintf("lagging, still at version %d", s.Version)
 			default:
-				return "not there yet, behind"
+				return "lagging, not applied yet"
 			}
 		}))
 	}
@@ -58,7 +58,7 @@ func (tr *Trace) PrintDel(w io.Writer) {
 	for _, c := range tr.Copies {
 		fmt.Fprintf(w, "[%s] DEL %s -> %s\n", c.Node, tr.Key, c.after(func(s *cluster.KeyStatus) string {
 			if s.Found {
-				return fmt.Sprintf("still version %d, behind", s.Version)
+				return fmt.Sprintf("lagging, still at version %d", s.Version)
 			}
 			return "ok, deleted"
 		}))
@@ -83,18 +83,18 @@ func (tr *Trace) version() (v uint64) {
 func (c *Copy) after(say func(*cluster.KeyStatus) string) string {
 	switch {
 	case c.Status == nil:
-		return "down, gets it when it is back: " + c.Problem
+		return "down, will catch up when it returns: " + c.Problem
 	case c.Status.Replica == 0:
-		return "this copy has moved to another node"
+		return "this replica has moved to another node"
 	case c.Status.State != cluster.ReplicaRunning:
-		return fmt.Sprintf("this copy is %s", strings.ToLower(string(c.Status.State)))
+		return fmt.Sprintf("this replica is %s", strings.ToLower(string(c.Status.State)))
 	}
 	text := say(c.Status)
 	switch {
 	case c.Status.Role == cluster.RoleLeader:
 		return text + " (leader)"
 	case c.learner || c.Status.Role == cluster.RoleLearner:
-		return text + " (a new copy, being filled)"
+		return text + " (new replica, catching up)"
 	}
 	return text
 }

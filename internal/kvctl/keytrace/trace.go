@@ -68,7 +68,7 @@ func Locate(ctx context.Context, t target.Target, database int, key string) (*Tr
 	}
 	partitions := o.Partitions()
 	if len(partitions) == 0 {
-		return nil, fmt.Errorf("%w: %s has no map yet", target.ErrUnreachable, o.Name)
+		return nil, fmt.Errorf("%w: %s has no cluster map yet", target.ErrUnreachable, o.Name)
 	}
 	layout := ring.Spread
 	if o.Record != nil && o.Record.Map != nil {
@@ -156,7 +156,7 @@ func (tr *Trace) inspect(ctx context.Context) {
 				c.Problem = target.Plain(err).Error()
 			}
 			if errors.Is(err, context.DeadlineExceeded) {
-				c.Problem = "no answer within " + inspectTime.String()
+				c.Problem = "no response within " + inspectTime.String()
 			}
 		})
 	}

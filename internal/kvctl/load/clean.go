@@ -41,7 +41,7 @@ func (l *Load) Clean(ctx context.Context) error {
 		attempt++
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("delete the keys that begin with %s: %w", l.options.Prefix, err)
+			return fmt.Errorf("delete the keys with the prefix %s: %w", l.options.Prefix, err)
 		case <-time.After(50 * time.Millisecond):
 		}
 	}

@@ -57,7 +57,7 @@ type client struct {
 const dialTimeout = time.Second
 
 // errProtocol marks an answer that is no RESP2 or not to what was asked.
-var errProtocol = errors.New("unexpected answer")
+var errProtocol = errors.New("unexpected reply")
 
 // exchange sends the attempts in one go and fills in their outcomes. It reports
 // whether a connection was there: false means that none of them has left.
@@ -208,7 +208,7 @@ func (c *client) readBulk(a *attempt, length []byte) error {
 		return err
 	}
 	if !bytes.HasSuffix(a.reply, []byte("\r\n")) {
-		return fmt.Errorf("%w: no end after %d bytes", errProtocol, n)
+		return fmt.Errorf("%w: missing terminator after %d bytes", errProtocol, n)
 	}
 	a.reply = a.reply[:n]
 	return nil

@@ -34,7 +34,7 @@ func NewHandler(l *Load) http.Handler {
 	mux.HandleFunc("POST /phase", func(w http.ResponseWriter, r *http.Request) {
 		name := r.URL.Query().Get("name")
 		if name == "" {
-			writeJSON(w, http.StatusBadRequest, map[string]string{"error": "which phase? Use /phase?name=NAME"})
+			writeJSON(w, http.StatusBadRequest, map[string]string{"error": "missing phase name: use /phase?name=NAME"})
 			return
 		}
 		l.Phase(name)

@@ -45,7 +45,7 @@ func (h history) tell(register int) []string {
 		case succeeded:
 			line += "succeeded"
 		case refused:
-			line += "refused"
+			line += "rejected"
 		case unknown:
 			line += "outcome unknown"
 		}

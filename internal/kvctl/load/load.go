@@ -22,7 +22,7 @@ type Load struct {
 }
 
 // ErrRunning is returned by Fill and Run while one of them is under way.
-var ErrRunning = errors.New("the load runs already")
+var ErrRunning = errors.New("the load generator is already running")
 
 // New checks the options and returns a load that does nothing yet.
 func New(options Options) (*Load, error) {
@@ -118,7 +118,7 @@ func (l *Load) note(v *Violation) {
 		return
 	}
 	if v.Fault != FaultLate {
-		l.options.Logger.Error("wrong answer", "violation", v.String())
+		l.options.Logger.Error("wrong reply", "violation", v.String())
 	}
 	l.recorder.judged(*v)
 }

@@ -56,7 +56,7 @@ const minValueBytes = 24
 
 func (o Options) withDefaults() (Options, error) {
 	if len(o.Addresses) == 0 {
-		return o, errors.New("no address to put load on")
+		return o, errors.New("at least one address is required")
 	}
 	for _, a := range o.Addresses {
 		if err := checkAddress(a); err != nil {
@@ -84,15 +84,15 @@ func (o Options) withDefaults() (Options, error) {
 	case o.Keys < 0 || o.Workers < 0 || o.Pipeline < 0 || o.FillPipeline < 0:
 		return o, errors.New("keys, workers and pipeline must be positive")
 	case o.Keys < o.Workers:
-		return o, fmt.Errorf("%d keys are too few for %d workers: each needs keys of its own", o.Keys, o.Workers)
+		return o, fmt.Errorf("%d keys are too few for %d workers: each worker needs its own keys", o.Keys, o.Workers)
 	case o.ReadFraction < 0 || o.ReadFraction > 1 || math.IsNaN(o.ReadFraction):
-		return o, fmt.Errorf("read fraction %v: want 0 to 1", o.ReadFraction)
+		return o, fmt.Errorf("read fraction %v: must be 0 to 1", o.ReadFraction)
 	case o.Rate < 0 || math.IsNaN(o.Rate):
-		return o, fmt.Errorf("rate %v: want operations per second, or 0 for no bound", o.Rate)
+		return o, fmt.Errorf("rate %v: must be a number of operations per second, or 0 for no limit", o.Rate)
 	case o.Timeout < 0:
-		return o, fmt.Errorf("timeout %v: want a positive one", o.Timeout)
+		return o, fmt.Errorf("timeout %v: must be positive", o.Timeout)
 	case o.ValueBytes < 0 || o.ValueBytes > maxValueBytes:
-		return o, fmt.Errorf("value of %d bytes: want at most %d", o.ValueBytes, maxValueBytes)
+		return o, fmt.Errorf("value size of %d bytes: must be at most %d", o.ValueBytes, maxValueBytes)
 	}
 	o.ValueBytes = max(o.ValueBytes, len(keyName(o.Prefix, o.Keys-1))+minValueBytes)
 	return o, nil
@@ -106,7 +106,7 @@ func orDefault(n *int, value int) {
 
 func checkAddress(address string) error {
 	if _, port, err := net.SplitHostPort(address); err != nil || port == "" {
-		return fmt.Errorf("address %q: want host:port", address)
+		return fmt.Errorf("address %q: must be host:port", address)
 	}
 	return nil
 }

@@ -27,14 +27,14 @@ type Client struct {
 }
 
 // ErrNotRunning means that no Cluster runs on the folder.
-var ErrNotRunning = errors.New("no cluster runs")
+var ErrNotRunning = errors.New("no cluster is running")
 
 // Connect finds the Cluster that runs on dir. The error is ErrNotRunning if there
 // is none.
 func Connect(dir string) (*Client, error) {
 	b, err := os.ReadFile(filepath.Join(dir, controlFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%w on %s: start one with kvctl local --dir %s", ErrNotRunning, dir, dir)
+		return nil, fmt.Errorf("%w in %s: start one with kvctl local --dir %s", ErrNotRunning, dir, dir)
 	}
 	if err != nil {
 		return nil, err
@@ -86,7 +86,7 @@ func (c *Client) do(ctx context.Context, method, path string, body, into any) er
 	response, err := oneCall.Do(request)
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		// The file is what a killed process left behind.
-		return fmt.Errorf("%w on %s any more: start it with kvctl local --dir %s", ErrNotRunning, c.dir, c.dir)
+		return fmt.Errorf("%w in %s anymore: restart it with kvctl local --dir %s", ErrNotRunning, c.dir, c.dir)
 	}
 	if err != nil {
 		return err

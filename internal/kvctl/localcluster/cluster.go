@@ -90,7 +90,7 @@ func Open(o Options) (*Cluster, error) {
 	}
 	lock, err := vfs.OS{}.Lock(filepath.Join(o.Dir, lockFile))
 	if err != nil {
-		return nil, fmt.Errorf("a cluster runs on %s already, or the folder cannot be used: %w", o.Dir, err)
+		return nil, fmt.Errorf("a cluster is already running in %s, or the directory cannot be used: %w", o.Dir, err)
 	}
 	c := &Cluster{
 		options:   o,
@@ -120,9 +120,9 @@ func (c *Cluster) open() error {
 	}
 	switch external := len(c.options.Seeds) > 0; {
 	case external && !w.External:
-		return fmt.Errorf("the cluster in %s starts its nodes itself: run it with kvctl local", c.options.Dir)
+		return fmt.Errorf("the cluster in %s starts its own nodes: run it with kvctl local", c.options.Dir)
 	case !external && w.External:
-		return fmt.Errorf("the nodes of the cluster in %s are started by somebody else: run it with kvctl coordinate", c.options.Dir)
+		return fmt.Errorf("the nodes of the cluster in %s are started externally: run it with kvctl coordinate", c.options.Dir)
 	}
 	if err := c.checkRestore(w); err != nil {
 		return err
@@ -131,7 +131,7 @@ func (c *Cluster) open() error {
 		w.Backups = c.options.Backups
 		if !w.External {
 			if err := w.Backups.makeFolder(); err != nil {
-				return fmt.Errorf("make the folder for backups: %w", err)
+				return fmt.Errorf("create the backup directory: %w", err)
 			}
 		}
 		if c.kept {
@@ -142,7 +142,7 @@ func (c *Cluster) open() error {
 	}
 	if !w.External {
 		if err := c.secure(); err != nil {
-			return fmt.Errorf("close the cluster: %w", err)
+			return fmt.Errorf("secure the cluster: %w", err)
 		}
 	}
 	if err := c.openPeers(); err != nil {
@@ -238,7 +238,7 @@ func (c *Cluster) startAll() error {
 // startNode starts the process of a seat. The caller holds mu.
 func (c *Cluster) startNode(s seat) error {
 	if c.stopping {
-		return errors.New("the cluster is being stopped")
+		return errors.New("the cluster is stopping")
 	}
 	dir, first := filepath.Join(c.options.Dir, s.Name), s.first(c.options.Port)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -312,7 +312,7 @@ func (c *Cluster) tick(ctx context.Context) time.Duration {
 		return 0 // the end
 	}
 	if err != nil {
-		c.log.Error("the coordinator could not do its work", "error", err)
+		c.log.Error("coordinator pass failed", "error", err)
 	}
 	c.mu.Lock()
 	c.pass = pass{changes: changes, result: &result, err: err}
@@ -323,7 +323,7 @@ func (c *Cluster) tick(ctx context.Context) time.Duration {
 	}
 	for _, r := range result.Removable {
 		if err := c.remove(r, changes); err != nil {
-			c.log.Error("a node that may go could not be taken away", "node", r.Seat, "error", err)
+			c.log.Error("cannot remove a drained node", "node", r.Seat, "error", err)
 		}
 	}
 	if !c.setPassword(passCtx, &result) {
@@ -363,7 +363,7 @@ func (c *Cluster) remove(r coordinator.Removal, changes uint64) error {
 	}
 	delete(c.processes, r.Seat)
 	delete(c.removing, r.Seat)
-	c.log.Info("node is gone", "node", r.Seat)
+	c.log.Info("node removed", "node", r.Seat)
 	return nil
 }
 

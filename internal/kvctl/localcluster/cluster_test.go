@@ -163,7 +163,7 @@ func TestFolderIsUsedByOneClusterAtATime(t *testing.T) {
 	dir := t.TempDir()
 	r := run(t, Options{Dir: dir})
 	_, err := Open(Options{Dir: dir, Port: 7000})
-	require.ErrorContains(t, err, "runs on "+dir)
+	require.ErrorContains(t, err, "already running in "+dir)
 	r.stop()
 	c, err := Open(Options{Dir: dir, Port: 7000})
 	require.NoError(t, err)
@@ -311,7 +311,7 @@ func TestAFailedStartDecidesNothingAboutTheNext(t *testing.T) {
 	r := run(t, Options{Dir: t.TempDir()})
 	o := Options{Dir: filepath.Join(t.TempDir(), "d"), Port: r.options.Port, Binary: "/bin/true", Nodes: 1}
 	_, err := Open(o)
-	require.ErrorContains(t, err, "of node n1 is taken by another program: choose others, such as --port ")
+	require.ErrorContains(t, err, "of node n1 is in use by another program: choose other ports, for example with --port ")
 	require.NoDirExists(t, o.Dir)
 	require.Contains(t, holder(7000, "darwin"), "AirPlay")
 

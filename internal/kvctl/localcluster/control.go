@@ -51,7 +51,7 @@ const maxControlBody = 64 << 10
 func (c *Cluster) serveControl() (stop func(), err error) {
 	listener, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
 	if err != nil {
-		return nil, fmt.Errorf("listen for control: %w", err)
+		return nil, fmt.Errorf("open the control port: %w", err)
 	}
 	info := controlInfo{PID: os.Getpid(), Address: listener.Addr().String(), Token: rand.Text(), Peers: c.options.Peers}
 	b, err := json.Marshal(info)
@@ -74,7 +74,7 @@ func (c *Cluster) serveControl() (stop func(), err error) {
 		server.Close()
 		<-done
 		if err := os.Remove(path); err != nil {
-			c.log.Warn("control file is left behind", "error", err)
+			c.log.Warn("cannot remove the control file", "error", err)
 		}
 	}, nil
 }
@@ -83,7 +83,7 @@ func authenticated(token string, next http.Handler) http.Handler {
 	want := []byte("Bearer " + token)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), want) != 1 {
-			writeJSON(w, http.StatusUnauthorized, controlError{"the token is not the one in " + controlFile})
+			writeJSON(w, http.StatusUnauthorized, controlError{"the token does not match the one in " + controlFile})
 			return
 		}
 		next.ServeHTTP(w, r)
@@ -114,7 +114,7 @@ func wishHandler[T any](grant func(*http.Request, T) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var body T
 		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxControlBody)).Decode(&body); err != nil {
-			writeJSON(w, http.StatusBadRequest, controlError{"the body is not what this takes: " + err.Error()})
+			writeJSON(w, http.StatusBadRequest, controlError{"invalid request body: " + err.Error()})
 			return
 		}
 		if err := grant(r, body); err != nil {

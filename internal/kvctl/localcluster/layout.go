@@ -62,7 +62,7 @@ func checkPorts(first int, name string) error {
 	for p := first; p < first+portsUsed; p++ {
 		listener, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(p)))
 		if errors.Is(err, syscall.EADDRINUSE) {
-			return fmt.Errorf("port %d of node %s is taken by %s", p, name, holder(p, runtime.GOOS))
+			return fmt.Errorf("port %d of node %s is in use by %s", p, name, holder(p, runtime.GOOS))
 		}
 		if err != nil {
 			return fmt.Errorf("port %d of node %s cannot be used: %w", p, name, err)
@@ -75,7 +75,7 @@ func checkPorts(first int, name string) error {
 // holder is who probably has a port.
 func holder(port int, system string) string {
 	if system == "darwin" && (port == 5000 || port == 7000) {
-		return "another program, probably macOS' AirPlay Receiver"
+		return "another program, probably the macOS AirPlay Receiver"
 	}
 	return "another program"
 }
@@ -115,7 +115,7 @@ next:
 		claimed.Unlock()
 		return base, nil
 	}
-	return 0, fmt.Errorf("no %d free ports in a row between %d and %d", portsPerNode*nodes, first, last)
+	return 0, fmt.Errorf("cannot find %d consecutive free ports between %d and %d", portsPerNode*nodes, first, last)
 }
 
 // claimed are the listeners that mark blocks as taken. They are never closed, or the garbage collector would.
@@ -150,7 +150,7 @@ var nodeName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,40}[a-z0-9])?$`)
 
 func checkName(name string) error {
 	if !nodeName.MatchString(name) {
-		return fmt.Errorf("node name %q: want lower-case letters, digits and dashes, such as n4", name)
+		return fmt.Errorf("node name %q: must consist of lowercase letters, digits and dashes, such as n4", name)
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ const drainTimeout = time.Second
 
 func (o Options) withDefaults() (Options, error) {
 	if o.Dir == "" {
-		return o, errors.New("a cluster needs a folder")
+		return o, errors.New("a cluster directory is required")
 	}
 	if len(o.Seeds) > 0 {
 		o.Nodes = len(o.Seeds)
@@ -95,11 +95,11 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	switch {
 	case o.Nodes < 0 || o.Nodes > MaxNodes:
-		return o, fmt.Errorf("%d nodes: a local cluster has 1 to %d", o.Nodes, MaxNodes)
+		return o, fmt.Errorf("%d nodes: a local cluster must have 1 to %d", o.Nodes, MaxNodes)
 	case o.CompactionOperations < 0:
-		return o, fmt.Errorf("compaction after %d operations: want 1 or more, or 0 for the default", o.CompactionOperations)
+		return o, fmt.Errorf("compaction after %d operations: must be at least 1, or 0 for the default", o.CompactionOperations)
 	case len(o.Seeds) == 0 && o.Port < 1 || o.Port+portsPerNode*o.Nodes > 1<<16:
-		return o, fmt.Errorf("port %d: want 1 to %d, since every node has %d ports", o.Port, 1<<16-portsPerNode*o.Nodes, portsPerNode)
+		return o, fmt.Errorf("port %d: must be 1 to %d, because each node reserves %d ports", o.Port, 1<<16-portsPerNode*o.Nodes, portsPerNode)
 	}
 	return o, nil
 }

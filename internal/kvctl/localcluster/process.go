@@ -80,7 +80,7 @@ func (p *process) Kill() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.child == nil {
-		return fmt.Errorf("node %s does not run", p.spec.name)
+		return fmt.Errorf("node %s is not running", p.spec.name)
 	}
 	return p.child.Kill()
 }
@@ -104,14 +104,14 @@ func (p *process) supervise(started chan<- error) {
 			return
 		}
 		if err != nil {
-			p.note("could not be started: " + err.Error())
+			p.note("failed to start: " + err.Error())
 		}
 		if p.spec.restartDelay < 0 {
-			p.spec.logger.Warn("node is down and stays down", "node", p.spec.name, "exit", p.State().LastExit, "log", p.spec.logFile)
+			p.spec.logger.Warn("node exited and will not be restarted", "node", p.spec.name, "exit", p.State().LastExit, "log", p.spec.logFile)
 			<-p.stop
 			return
 		}
-		p.spec.logger.Warn("node ended: starting it again", "node", p.spec.name, "exit", p.State().LastExit,
+		p.spec.logger.Warn("node exited, restarting it", "node", p.spec.name, "exit", p.State().LastExit,
 			"in", p.spec.restartDelay, "log", p.spec.logFile, "lastLine", lastLine(p.spec.logFile))
 		select {
 		case <-p.stop:
@@ -162,7 +162,7 @@ func (p *process) await(ended <-chan error) (stopped bool) {
 		return true
 	case <-time.After(p.spec.stopGrace):
 	}
-	p.spec.logger.Warn("node does not stop: killing it", "node", p.spec.name, "after", p.spec.stopGrace)
+	p.spec.logger.Warn("node did not stop in time, killing it", "node", p.spec.name, "after", p.spec.stopGrace)
 	p.signal(syscall.SIGKILL)
 	p.noteExit(<-ended)
 	return true

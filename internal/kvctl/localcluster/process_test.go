@@ -78,7 +78,7 @@ func TestKilledNodeStaysDownWhenAskedTo(t *testing.T) {
 	logged(t, p, "started", 1)
 	require.NoError(t, p.Kill())
 	require.Eventually(t, func() bool { return p.State().PID == 0 }, budget, time.Millisecond)
-	require.ErrorContains(t, p.Kill(), "does not run")
+	require.ErrorContains(t, p.Kill(), "is not running")
 	p.Stop()
 	require.Equal(t, ProcessState{LastExit: "signal: killed"}, p.State())
 }

@@ -29,7 +29,7 @@ func (c *Cluster) checkRestore(w *wish) error {
 	case c.kept && wanted.IfExists: // it says how the cluster starts if there is none
 		return nil
 	case c.kept:
-		return fmt.Errorf("there is a cluster in %s already, and a backup is restored into a new one: choose another folder with --dir", c.options.Dir)
+		return fmt.Errorf("%s already contains a cluster, and a restore creates a new one: choose another directory with --dir", c.options.Dir)
 	}
 	w.Restore = wanted
 	return nil
@@ -57,21 +57,21 @@ func (c *Cluster) findBackup(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return nil
 		case err == nil && found.None:
-			c.log.Warn("there is no backup to restore, so the cluster starts empty", "location", wanted.Place.URL)
+			c.log.Warn("no backup to restore, starting an empty cluster", "location", wanted.Place.URL)
 			return nil
 		case err == nil && !selects(wanted.Cluster, &found.Backup):
-			return fmt.Errorf("nothing is restored: the node offers backup %s, which is not of cluster %s; upgrade the nodes",
+			return fmt.Errorf("restore failed: the node selected backup %s, which does not belong to cluster %s; upgrade the nodes",
 				found.Restore.Backup, wanted.Cluster)
 		case isAmbiguous(err):
-			return fmt.Errorf("nothing is restored, and no cluster was made: %w: add --restore-cluster", err)
+			return fmt.Errorf("restore failed, and no cluster was created: %w: add --restore-cluster", err)
 		case err == nil:
 			c.log.Info("restoring", "backup", found.Restore.Backup, "taken", time.UnixMilli(int64(found.Backup.Taken)).UTC(), "keys", found.Backup.Keys)
 			c.restore = &found.Restore
 			return nil
 		case !mayPass(err):
-			return fmt.Errorf("nothing is restored, and no cluster was made: %w", err)
+			return fmt.Errorf("restore failed, and no cluster was created: %w", err)
 		case !told && time.Since(began) >= patience:
-			c.log.Warn("the backup cannot be looked for yet", "error", err)
+			c.log.Warn("cannot search for the backup yet", "error", err)
 			told = true
 		}
 		c.mu.Lock()

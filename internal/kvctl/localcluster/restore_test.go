@@ -27,7 +27,7 @@ func TestANewClusterBeginsWithTheBackupThatWasFound(t *testing.T) {
 	run(t, Options{Dir: dir, Port: r.options.Port, Restore: restoreOf("nightly")}).stop()
 	run(t, Options{Dir: dir, Port: r.options.Port}).stop()
 	_, err := Open(Options{Dir: dir, Port: r.options.Port, Restore: restoreOf("other")})
-	require.ErrorContains(t, err, "there is a cluster in "+dir+" already")
+	require.ErrorContains(t, err, dir+" already contains a cluster")
 }
 
 func TestAClusterStartsEmptyIfItsBackupIsOptional(t *testing.T) {
@@ -57,7 +57,7 @@ func TestWithoutTheBackupNoClusterBegins(t *testing.T) {
 	brain := &script{changed: make(chan struct{})}
 	c.brain = brain
 	err = c.Run(t.Context())
-	require.ErrorContains(t, err, "no cluster was made: there is no backup missing")
+	require.ErrorContains(t, err, "no cluster was created: there is no backup missing")
 	require.Zero(t, brain.spec.Partitions, "the coordinator was told nothing")
 	require.NoError(t, c.Close())
 	require.NoFileExists(t, filepath.Join(o.Dir, wishFile))

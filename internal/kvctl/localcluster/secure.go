@@ -100,7 +100,7 @@ func (c *Cluster) setPassword(ctx context.Context, r *coordinator.Result) bool {
 		})
 	}
 	if err != nil {
-		c.log.Warn("the cluster has no password yet, and serves nobody", "error", err)
+		c.log.Warn("the cluster rejects clients until its password is set", "error", err)
 	}
 	c.passwordSet = err == nil
 	return c.passwordSet

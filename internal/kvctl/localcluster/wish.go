@@ -91,7 +91,7 @@ func (w *wish) checkPorts(base int) error {
 			break
 		}
 		if err := checkPorts(s.first(base), s.Name); err != nil {
-			return fmt.Errorf("%w: choose others, such as --port %s", err, freePorts(len(w.Seats)))
+			return fmt.Errorf("%w: choose other ports, for example with --port %s", err, freePorts(len(w.Seats)))
 		}
 	}
 	return nil
@@ -113,7 +113,7 @@ func (w *wish) add(n NewNode) error {
 		return err
 	}
 	if w.seat(name) != nil {
-		return fmt.Errorf("there is a node %s already", name)
+		return fmt.Errorf("node %s already exists", name)
 	}
 	if err := w.checkPlace(n); err != nil {
 		return err
@@ -128,7 +128,7 @@ func (w *wish) add(n NewNode) error {
 		}
 	}
 	if slot >= MaxNodes {
-		return fmt.Errorf("a local cluster has room for %d nodes", MaxNodes)
+		return fmt.Errorf("a local cluster can have at most %d nodes", MaxNodes)
 	}
 	w.Seats = append(w.Seats, seat{Name: name, Slot: slot, Port: n.Port, Peer: n.Address, Zone: n.Zone})
 	return nil
@@ -138,15 +138,15 @@ func (w *wish) add(n NewNode) error {
 func (w *wish) checkPlace(n NewNode) error {
 	switch {
 	case w.External && n.Address == "":
-		return fmt.Errorf("node %s is not started by this coordinator: start it, and say where its peer port is (host:port)", n.Name)
+		return fmt.Errorf("this coordinator does not start nodes: start node %s yourself and specify its peer address (host:port)", n.Name)
 	case !w.External && n.Address != "":
-		return fmt.Errorf("node %s is started by this cluster: it has no address yet (%s)", n.Name, n.Address)
+		return fmt.Errorf("node %s is started by this cluster, so its address cannot be specified (%s)", n.Name, n.Address)
 	case n.Address != "":
 		if _, port, err := net.SplitHostPort(n.Address); err != nil || port == "" {
-			return fmt.Errorf("address %q of node %s: want host:port", n.Address, n.Name)
+			return fmt.Errorf("address %q of node %s: must be host:port", n.Address, n.Name)
 		}
 	case n.Port < 0 || n.Port > 1<<16-portsUsed:
-		return fmt.Errorf("port %d of node %s: want one with room for %d ports below 65536", n.Port, n.Name, portsUsed)
+		return fmt.Errorf("port %d of node %s: must be the first of %d consecutive ports below 65536", n.Port, n.Name, portsUsed)
 	}
 	return nil
 }
@@ -156,11 +156,11 @@ func (w *wish) leave(name string) error {
 	s := w.seat(name)
 	switch {
 	case s == nil:
-		return fmt.Errorf("there is no node %s", name)
+		return fmt.Errorf("node %s not found", name)
 	case s.Leaving:
 		return nil
 	case w.staying()-1 < w.ReplicationFactor:
-		return fmt.Errorf("without node %s there would be %d nodes, fewer than the replication factor %d: add a node or lower the replication factor first",
+		return fmt.Errorf("removing node %s would leave %d nodes, fewer than the replication factor %d: add a node or lower the replication factor first",
 			name, w.staying()-1, w.ReplicationFactor)
 	}
 	s.Leaving = true
@@ -169,10 +169,10 @@ func (w *wish) leave(name string) error {
 
 func (w *wish) setReplicationFactor(n int) error {
 	if n < 1 {
-		return fmt.Errorf("replication factor %d: want at least 1", n)
+		return fmt.Errorf("replication factor %d: must be at least 1", n)
 	}
 	if n > w.staying() {
-		return fmt.Errorf("replication factor %d is more than the %d nodes: add nodes first", n, w.staying())
+		return fmt.Errorf("replication factor %d exceeds the number of nodes (%d): add nodes first", n, w.staying())
 	}
 	w.ReplicationFactor = n
 	return nil
@@ -187,19 +187,19 @@ func (w *wish) gone(name string) {
 func (w *wish) check() error {
 	switch {
 	case w.Format != wishFormat:
-		return fmt.Errorf("format %d: this kvctl knows format %d", w.Format, wishFormat)
+		return fmt.Errorf("unsupported format %d: this kvctl supports format %d", w.Format, wishFormat)
 	case w.Partitions < 1 || w.Partitions > 1<<14 || w.Partitions&(w.Partitions-1) != 0:
-		return fmt.Errorf("%d partitions: want a power of two up to 16384", w.Partitions)
+		return fmt.Errorf("%d partitions: must be a power of two, up to 16384", w.Partitions)
 	case !w.Databases.IsKnown():
-		return fmt.Errorf("databases %q: this kvctl does not know that", w.Databases)
+		return fmt.Errorf("databases %q: not supported by this kvctl", w.Databases)
 	case w.VirtualNodes < 1 || w.VirtualNodes > 1<<16:
-		return fmt.Errorf("%d virtual nodes: want 1 to 65536", w.VirtualNodes)
+		return fmt.Errorf("%d virtual nodes: must be 1 to 65536", w.VirtualNodes)
 	case len(w.Seats) == 0:
-		return errors.New("want at least one node")
+		return errors.New("at least one node is required")
 	case w.ReplicationFactor < 1:
-		return fmt.Errorf("replication factor %d: want at least 1", w.ReplicationFactor)
+		return fmt.Errorf("replication factor %d: must be at least 1", w.ReplicationFactor)
 	case w.ReplicationFactor > w.staying():
-		return fmt.Errorf("replication factor %d is more than the %d nodes", w.ReplicationFactor, w.staying())
+		return fmt.Errorf("replication factor %d exceeds the number of nodes (%d)", w.ReplicationFactor, w.staying())
 	}
 	names, slots := make(map[string]bool), make(map[int]bool)
 	for _, s := range w.Seats {
@@ -207,7 +207,7 @@ func (w *wish) check() error {
 			return err
 		}
 		if names[s.Name] || slots[s.Slot] || s.Slot < 0 || s.Slot >= MaxNodes {
-			return fmt.Errorf("node %s has a name or a slot (%d) that cannot be", s.Name, s.Slot)
+			return fmt.Errorf("node %s has an invalid name or slot (%d)", s.Name, s.Slot)
 		}
 		names[s.Name], slots[s.Slot] = true, true
 	}

@@ -27,7 +27,7 @@ func (c *Cluster) AddNode(n NewNode) error {
 	next := c.wish.clone()
 	if s := next.seat(name); s != nil && s.Leaving {
 		if c.removing[name] {
-			return fmt.Errorf("node %s is empty and being taken away: add it again when it is gone", name)
+			return fmt.Errorf("node %s is drained and being removed: add it again after the removal completes", name)
 		}
 		s.Leaving = false
 		return c.commit(next)
@@ -40,10 +40,10 @@ func (c *Cluster) AddNode(n NewNode) error {
 	}
 	s := *next.seat(name)
 	if data := filepath.Join(c.options.Dir, name, "data"); exists(data) {
-		return fmt.Errorf("%s exists: remove it, or choose another name", data)
+		return fmt.Errorf("%s already exists: remove it, or choose another name", data)
 	}
 	if err := checkPorts(s.first(c.options.Port), name); err != nil {
-		return fmt.Errorf("%w: choose others, such as addnode %s %s", err, name, freePorts(1))
+		return fmt.Errorf("%w: choose other ports, for example with addnode %s %s", err, name, freePorts(1))
 	}
 	before := c.wish
 	if err := c.commit(next); err != nil {
@@ -95,7 +95,7 @@ func (c *Cluster) Kill(name string) error {
 	p := c.processes[name]
 	c.mu.Unlock()
 	if p == nil {
-		return fmt.Errorf("there is no node %s", name)
+		return fmt.Errorf("node %s not found", name)
 	}
 	return p.Kill()
 }

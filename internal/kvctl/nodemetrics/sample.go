@@ -60,7 +60,7 @@ func Parse(r io.Reader, at time.Time) (*Sample, error) {
 	parser := expfmt.NewTextParser(model.UTF8Validation)
 	families, err := parser.TextToMetricFamilies(r)
 	if err != nil {
-		return nil, fmt.Errorf("these are no metrics: %w", err)
+		return nil, fmt.Errorf("parse metrics: %w", err)
 	}
 	return &Sample{At: at, families: families}, nil
 }

@@ -112,13 +112,13 @@ func (f *Findings) noteLibrary(e *rdb.Entry, functions *scratch) {
 	load := words("FUNCTION", "LOAD", e.Code)
 	if _, err := functions.function(load); err != nil {
 		failure := describeFailure(load, err)
-		f.other = append(f.other, fmt.Sprintf("%s fails in %s. Leave out with --skip-types function", Describe(e), failure))
+		f.other = append(f.other, fmt.Sprintf("%s fails in %s. Skip it with --skip-types function", Describe(e), failure))
 		return
 	}
 	f.Libraries++
 }
 
-const damaged = "the value is damaged"
+const damaged = "the value is corrupt"
 
 // isSound reports whether an entry's value can be decoded.
 func isSound(e *rdb.Entry) bool {
@@ -167,14 +167,14 @@ func (f *Findings) Misfits() []string {
 	var all []string
 	for _, what := range slices.Sorted(maps.Keys(f.Foreign)) {
 		word, _, _ := strings.Cut(what, " ")
-		all = append(all, fmt.Sprintf("%s, which a cluster does not have, in %s. Leave out with --skip-types %s", what, f.Foreign[what], word))
+		all = append(all, fmt.Sprintf("unsupported type %s in %s. Skip with --skip-types %s", what, f.Foreign[what], word))
 	}
 	for _, db := range slices.Sorted(maps.Keys(f.Homeless)) {
-		all = append(all, fmt.Sprintf("database %d, where a cluster has 0 to %d, with %s. Put a prefix before them with --db %d=PREFIX, or leave out with --skip-db %d",
+		all = append(all, fmt.Sprintf("database %d (ringkv supports 0 to %d) with %s. Import with a key prefix using --db %d=PREFIX, or skip with --skip-db %d",
 			db, ring.Databases-1, f.Homeless[db], db, db))
 	}
 	if f.TooLong.Count > 0 {
-		all = append(all, fmt.Sprintf("strings of more than %s in %s. Leave out with --skip-long", units.Bytes(MaxBytes), &f.TooLong))
+		all = append(all, fmt.Sprintf("strings larger than %s in %s. Skip with --skip-long", units.Bytes(MaxBytes), &f.TooLong))
 	}
 	return append(all, f.other...)
 }

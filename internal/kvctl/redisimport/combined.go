@@ -65,7 +65,7 @@ func (c combined) Remarks() []string {
 	if len(c) < 2 {
 		return nil
 	}
-	return []string{"Each primary makes its own snapshot, so they are from slightly different moments."}
+	return []string{"Each primary takes its own snapshot, so the snapshots are from slightly different points in time."}
 }
 
 // Close implements Source.

@@ -62,7 +62,7 @@ func (f *Follower) compare(ctx context.Context, cluster respcluster.Options, end
 			return r.each(ctx, new(progress), func(e *rdb.Entry) error {
 				switch v := c.rules.judge(e, time.Now()); {
 				case v.isMisfit():
-					return fmt.Errorf("key %s is not copied: %s", Describe(e), v.advice(e))
+					return fmt.Errorf("key %s was not copied: %s", Describe(e), v.advice(e))
 				case v != taken:
 					return nil
 				case compared >= compareKeys*(i+1)/len(f.servers):
@@ -84,7 +84,7 @@ func (f *Follower) compare(ctx context.Context, cluster respcluster.Options, end
 		differ.add(func() string { return described([]byte(name)) })
 	}
 	if differ.Count > 0 {
-		return compared, fmt.Errorf("the cluster has something else in %s", &differ)
+		return compared, fmt.Errorf("the cluster has a different value for %s", &differ)
 	}
 	return compared, nil
 }

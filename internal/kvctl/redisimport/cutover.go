@@ -17,7 +17,7 @@ import (
 const pollEvery = 10 * time.Millisecond
 
 // errDone ends an iteration early.
-var errDone = errors.New("that is enough")
+var errDone = errors.New("iteration stopped")
 
 // CutOver pauses the writes at all servers for hold, copies what is left, and compares keys. It returns how many. It succeeds
 // only if the servers are still paused and nothing has changed meanwhile. After an error they take writes again.
@@ -36,8 +36,8 @@ func (f *Follower) CutOver(ctx context.Context, hold time.Duration, cluster resp
 		_ = f.onAll(context.WithoutCancel(ctx), "CLIENT", "UNPAUSE") // otherwise the pause ends by itself
 	}()
 	if err := f.onAll(ctx, "CLIENT", "PAUSE", strconv.FormatInt(hold.Milliseconds(), 10), "WRITE"); err != nil {
-		return 0, fmt.Errorf("cannot pause writes (Redis 6.2 and later can): %w. "+
-			"Stop the clients, and switch them when nothing is left to copy", err)
+		return 0, fmt.Errorf("cannot pause writes (requires Redis 6.2 or later): %w. "+
+			"Stop the clients, then switch them once the import has caught up", err)
 	}
 	paused, cancel := context.WithDeadline(ctx, end)
 	defer cancel()

@@ -68,9 +68,9 @@ func receiveFile(ctx context.Context, o *Origin, conn *respclient.Conn, received
 	if err = errors.Join(err, file.Close()); err != nil {
 		_ = os.Remove(file.Name()) // the error says more
 		if errors.Is(err, io.EOF) || isRefusal(err) {
-			err = fmt.Errorf("%w. The server's log says why it stopped. %s", err, scanAdvice)
+			err = fmt.Errorf("%w. Check the server's log for the reason. %s", err, scanAdvice)
 		}
-		return nil, fmt.Errorf("receive the keys of %s: %w", o, err)
+		return nil, fmt.Errorf("receive keys from %s: %w", o, err)
 	}
 	return &input{&snapshot{path: file.Name()}, file.Name()}, nil
 }

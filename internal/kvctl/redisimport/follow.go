@@ -132,8 +132,8 @@ func (f *Follower) restoreCheckpoint(ctx context.Context, s *followed) error {
 			continue
 		}
 		if flags := c.missingFlags(s.rules); len(flags) > 0 {
-			return fmt.Errorf("the copy of %s so far was made with %s: run the command with the same flags, "+
-				"or delete the keys %s* and add --replace for a new copy", s.origin, strings.Join(flags, ", "), checkpointPrefix)
+			return fmt.Errorf("the import from %s was started with %s: run the command with the same flags, "+
+				"or delete the keys %s* and add --replace to start over", s.origin, strings.Join(flags, ", "), checkpointPrefix)
 		}
 		s.at = c.Position
 		for _, name := range c.Libraries {
@@ -150,8 +150,8 @@ func (s *followed) explain(err error) error {
 	if len(s.keys) == 0 || !flushed && !errors.Is(err, ErrForgotten) && (keyless == "" || foreignType(string(keyless)) != "") {
 		return err
 	}
-	return fmt.Errorf("%w. Delete the key %s and add --replace for a new copy; "+
-		"what was deleted at the server meanwhile stays in the cluster", err, strings.Join(s.keys, " and "))
+	return fmt.Errorf("%w. Delete the key %s and add --replace to start over; "+
+		"keys deleted on the source in the meantime will remain in the cluster", err, strings.Join(s.keys, " and "))
 }
 
 // Copy copies what has changed since the last call. It returns the age of the oldest change, and their number. After an error
@@ -263,11 +263,11 @@ func (f *Follower) copyLibraries(ctx context.Context, final bool) error {
 		if final && isRefusal(err) {
 			return nil // the snapshot has brought them, and a change would have failed to be copied
 		} else if err != nil {
-			return fmt.Errorf("read the function libraries of %s: %w. Leave them out with --skip-types function", s.origin, err)
+			return fmt.Errorf("read the function libraries of %s: %w. Skip them with --skip-types function", s.origin, err)
 		}
 		for name, code := range own {
 			if other, ok := all[name]; ok && final && !slices.Equal(other, code) {
-				return fmt.Errorf("the primaries have different code for function library %q: load the same on all of them", name)
+				return fmt.Errorf("the primaries have different code for function library %q: load the same code on all of them", name)
 			}
 			all[name] = code
 		}

@@ -82,7 +82,7 @@ func (h *history) replay() error {
 		return nil
 	}, func(args [][]byte) { _ = done.run(args) }) // misfits reports what failed
 	if h.done = done; done.multi && len(h.remarks) == 0 {
-		h.remark("The log ends inside a transaction, which is left out, as Redis does.")
+		h.remark("The log ends inside a transaction, which is skipped, as in Redis.")
 	}
 	return err
 }
@@ -98,7 +98,7 @@ func (h *history) walk(entry func(*rdb.Entry) error, command func(args [][]byte)
 	for i, path := range h.parts {
 		if err := h.walkPart(path, entry, command); err != nil {
 			if errors.Is(err, errCut) && i == len(h.parts)-1 {
-				h.remark(path + " ends in the middle of a command, which is left out, as Redis does.")
+				h.remark(path + " ends with an incomplete command, which is skipped, as in Redis.")
 				return nil
 			}
 			return fmt.Errorf("%s: %w", path, err)

@@ -63,11 +63,11 @@ func TestALogIsExecuted(t *testing.T) {
 		rules := &Rules{Prefixes: map[int]string{1: "1:"}}
 		found, err := Check(t.Context(), source, rules)
 		require.NoError(t, err)
-		require.Equal(t, []string{`module, which a cluster does not have, in 1 key: "doc". Leave out with --skip-types module`}, found.Misfits())
+		require.Equal(t, []string{`unsupported type module in 1 key: "doc". Skip with --skip-types module`}, found.Misfits())
 		require.EqualValues(t, 1, found.Expired)
 		if path != single {
 			require.Len(t, source.Remarks(), 1)
-			require.Contains(t, source.Remarks()[0], "ends in the middle of a command")
+			require.Contains(t, source.Remarks()[0], "ends with an incomplete command")
 		}
 
 		s := serve(t, nil)
@@ -113,8 +113,8 @@ func TestALogThatCannotBeReplayedNamesItsKeys(t *testing.T) {
 		"BITOP NOSUCH a b; BITOP NOT c a; DEL a; SWAPDB 0 3":      `affects 1 key: "c" of database 3`,
 		"BITOP NOSUCH a b; SET a 1 KEEPTTL":                       `affects 1 key: "a"`,
 		"NOSUCH 2 a b; DEL 2":                                     "NOSUCH (unknown command) cannot be replayed, and may affect any key",
-		"ARSET a 0 x; RENAME a b; MOVE b 1":                       `array, which a cluster does not have, in 1 key: "b" of database 1`,
-		"VADD v VALUES 1 1 e; PEXPIREAT v 5000000000000":          `module, which a cluster does not have, in 1 key: "v"`,
+		"ARSET a 0 x; RENAME a b; MOVE b 1":                       `unsupported type array in 1 key: "b" of database 1`,
+		"VADD v VALUES 1 1 e; PEXPIREAT v 5000000000000":          `unsupported type module in 1 key: "v"`,
 		"SET a 1; MODULE.CHANGE a":                                `affects 1 key: "a"`,
 		"FUNCTION LOAD nonsense":                                  "--skip-types function",
 		"BITOP NOSUCH a b; SET a 1; JSON.SET j . 1; UNLINK j":     "",

@@ -77,7 +77,7 @@ func (l *Loader) takeLargeStream(s *rdb.Stream, expireAt int64) error {
 	}
 	reply, err := l.writer.Do(k.name, words("XLEN", k.aside))
 	if err == nil && uint64(parse(reply.Text)) != s.Length {
-		err = fmt.Errorf("%s of %d entries have arrived", reply.Text, s.Length)
+		err = fmt.Errorf("%s of %d entries were written", reply.Text, s.Length)
 	}
 	if err != nil {
 		return k.fail(err)

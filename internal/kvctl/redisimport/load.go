@@ -102,7 +102,7 @@ func (l *Loader) refuse(name, reason string) {
 	defer l.mu.Unlock()
 	l.refused.add(func() string { return fmt.Sprintf("%s (%s)", name, reason) })
 	if l.refused.Count == mostRefused {
-		l.writer.Stop(fmt.Errorf("too many keys cannot be imported: %s", &l.refused))
+		l.writer.Stop(fmt.Errorf("too many keys failed to import: %s", &l.refused))
 	}
 }
 
@@ -183,7 +183,7 @@ func (l *Loader) answer(key []byte, reply *respclient.Reply) {
 	case "BUSYKEY":
 		l.keep(key)
 	case "OOM", "DISKFULL", "NOPERM", "NOAUTH", "READONLY":
-		l.writer.Stop(fmt.Errorf("the cluster takes no more writes: %w", err))
+		l.writer.Stop(fmt.Errorf("the cluster no longer accepts writes: %w", err))
 	default:
 		l.refuse(described(key), string(err))
 	}

@@ -181,7 +181,7 @@ func TestAKeyWithABadPartLeavesNothingBehind(t *testing.T) {
 	require.Equal(t, "*1 $1 x", do(s.c, "LRANGE next 0 -1"))
 	require.Equal(t, "*1 $1 y", do(s.c, "LRANGE last 0 -1"))
 	require.Equal(t, []string{
-		`"broken" (the value is damaged)`, `"late" (a cluster has no type array; leave it out with --skip-types array)`,
+		`"broken" (the value is corrupt)`, `"late" (ringkv does not support the type array; skip it with --skip-types array)`,
 	}, l.Refused().Names)
 }
 
@@ -263,7 +263,7 @@ func TestDatabasesKeepTheirNumbers(t *testing.T) {
 	f := &Findings{Homeless: map[int]*Sample{}}
 	e := &rdb.Entry{DB: 16, Key: []byte("k")}
 	f.note(e, new(Rules).judge(e, time.Now()), false)
-	require.Equal(t, []string{`database 16, where a cluster has 0 to 15, with 1 key: "k" of database 16. Put a prefix before them with --db 16=PREFIX, or leave out with --skip-db 16`}, f.Misfits())
+	require.Equal(t, []string{`database 16 (ringkv supports 0 to 15) with 1 key: "k" of database 16. Import with a key prefix using --db 16=PREFIX, or skip with --skip-db 16`}, f.Misfits())
 }
 
 func TestPackedFilesAndTheStandardInputAreRead(t *testing.T) {
@@ -288,7 +288,7 @@ func TestPackedFilesAndTheStandardInputAreRead(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, left)
 	_, err = Open("-", strings.NewReader("PK..."))
-	require.ErrorContains(t, err, "unpack it")
+	require.ErrorContains(t, err, "decompress the file")
 	_, err = Open("load_test.go", nil)
-	require.ErrorContains(t, err, "not a Redis or Valkey RDB file")
+	require.ErrorContains(t, err, "not a Redis or Valkey file")
 }

@@ -68,9 +68,9 @@ func Open(path string, in io.Reader) (Source, error) {
 	return nil, fmt.Errorf("%s is %w", path, errNoFormat)
 }
 
-var errNoFormat = errors.New("no file of Redis or Valkey: want a dump.rdb, an append-only file or its directory, or one command per line")
+var errNoFormat = errors.New("not a Redis or Valkey file: expected a dump.rdb, an append-only file or its directory, or one command per line")
 
-const logWriter = "Redis or Valkey, as a log"
+const logWriter = "Redis or Valkey, as an append-only file"
 
 // openLog opens a single append-only file.
 func openLog(path string) Source {
@@ -78,7 +78,7 @@ func openLog(path string) Source {
 	manifests, _ := filepath.Glob(filepath.Join(filepath.Dir(path), "*.manifest"))
 	for _, manifest := range manifests {
 		if whole, err := openManifest(manifest); err == nil && len(whole.parts) > 1 && slices.Contains(whole.parts, filepath.Clean(path)) {
-			h.remark(fmt.Sprintf("This file is one of %d parts. To import all of the server's data, name %s.", len(whole.parts), manifest))
+			h.remark(fmt.Sprintf("This file is one of %d parts. To import all of the server's data, specify %s.", len(whole.parts), manifest))
 		}
 	}
 	return h
@@ -97,7 +97,7 @@ func openFolder(path string) (Source, error) {
 		return nil, err
 	}
 	if len(found) != 1 {
-		return nil, fmt.Errorf("%s has %d files with the ending .manifest: want the folder of an append-only file, such as appendonlydir, or name a file", path, len(found))
+		return nil, fmt.Errorf("%s contains %d .manifest files: specify the directory of one append-only file, such as appendonlydir, or a file", path, len(found))
 	}
 	return asSource(openManifest(found[0]))
 }
@@ -127,7 +127,7 @@ func openManifest(path string) (*history, error) {
 		part := filepath.Join(filepath.Dir(path), filepath.Base(about["file"]))
 		switch kind := about["type"]; {
 		case !ok || about["file"] == "" || kind != "b" && kind != "i" && kind != "h":
-			return nil, fmt.Errorf("%s: cannot read the line %.200q", path, line)
+			return nil, fmt.Errorf("%s: cannot parse the line %.200q", path, line)
 		case kind == "b":
 			h.parts = slices.Insert(h.parts, 0, part)
 		case kind == "i": // h is a part that a rewrite has replaced
@@ -135,7 +135,7 @@ func openManifest(path string) (*history, error) {
 		}
 	}
 	if len(h.parts) == 0 {
-		return nil, fmt.Errorf("%s names no files", path)
+		return nil, fmt.Errorf("%s lists no files", path)
 	}
 	return h, nil
 }
@@ -167,5 +167,5 @@ func openInput(in io.Reader) (Source, error) {
 	if errors.Is(err, errNoFormat) {
 		return nil, fmt.Errorf("the input is %w", errNoFormat)
 	}
-	return nil, fmt.Errorf("keep the standard input to read it twice (TMPDIR says where): %w", err)
+	return nil, fmt.Errorf("copy standard input to a temporary file (TMPDIR sets the location): %w", err)
 }

@@ -32,7 +32,7 @@ type Origin struct {
 func ParseOrigin(text, authorities string) (*Origin, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Hostname() == "" || u.Scheme != "redis" && u.Scheme != "rediss" || strings.Trim(u.Path, "/") != "" {
-		return nil, errors.New("want redis://HOST:PORT, or rediss:// for TLS, with USER:PASSWORD@ before the host if needed")
+		return nil, errors.New("expected redis://HOST:PORT, or rediss:// for TLS, with USER:PASSWORD@ before the host if needed")
 	}
 	port := u.Port()
 	if port == "" {
@@ -53,10 +53,10 @@ func ParseOrigin(text, authorities string) (*Origin, error) {
 		return nil, err
 	}
 	if o.secure == nil {
-		return nil, errors.New("certificates are for TLS: write rediss:// instead of redis://")
+		return nil, errors.New("certificates require TLS: use rediss:// instead of redis://")
 	}
 	if o.secure.RootCAs = x509.NewCertPool(); !o.secure.RootCAs.AppendCertsFromPEM(certificates) {
-		return nil, fmt.Errorf("there is no certificate in %s", authorities)
+		return nil, fmt.Errorf("no certificate found in %s", authorities)
 	}
 	return o, nil
 }

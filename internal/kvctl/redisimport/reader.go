@@ -73,7 +73,7 @@ var errResharded = errors.New("slots are moving between the nodes of the Redis C
 func (r *reader) fetch(ctx context.Context, db int, keys [][]byte, f func(*rdb.Entry) error) error {
 	moved, err := r.fetchOwn(ctx, db, keys, false, f)
 	if err == nil && len(moved) > 0 {
-		return fmt.Errorf("%w, or this node is a replica: run the command again when that is over", errResharded)
+		return fmt.Errorf("%w, or this node is a replica: run the command again when the Redis Cluster is stable", errResharded)
 	}
 	return err
 }

@@ -24,7 +24,7 @@ func Receive(in *bufio.Reader, to io.Writer) error {
 	for line == "" {
 		text, err := in.ReadString('\n')
 		if err != nil {
-			return fmt.Errorf("wait for the file: %w", err)
+			return fmt.Errorf("wait for the snapshot: %w", err)
 		}
 		line = strings.TrimSpace(text)
 	}
@@ -36,7 +36,7 @@ func Receive(in *bufio.Reader, to io.Writer) error {
 	case line[0] == respclient.Failure:
 		return respclient.ServerError(line[1:])
 	case line[0] != respclient.Bulk || err != nil || length < 0:
-		return fmt.Errorf("%w: %.100q where a file should begin", respclient.ErrProtocol, line)
+		return fmt.Errorf("%w: got %.100q instead of a snapshot", respclient.ErrProtocol, line)
 	}
 	_, err = io.CopyN(to, in, length)
 	return err
@@ -53,7 +53,7 @@ func receiveMarked(in *bufio.Reader, to io.Writer, mark []byte) error {
 			return err
 		}
 		if err != nil {
-			return fmt.Errorf("the file broke off: %w", err)
+			return fmt.Errorf("the snapshot transfer was interrupted: %w", err)
 		}
 		kept = min(markBytes, len(have))
 		if _, err := to.Write(have[:len(have)-kept]); err != nil {

@@ -341,7 +341,7 @@ func (p *replay) misfits(r *Rules) []string {
 	}
 	if !r.SkipTypes[rdb.Function] {
 		for _, failure := range slices.Sorted(maps.Keys(p.failedFunctions)) {
-			all = append(all, failure+" cannot be replayed. Leave out with --skip-types function")
+			all = append(all, failure+" cannot be replayed. Skip functions with --skip-types function")
 		}
 	}
 	return all

@@ -79,11 +79,11 @@ func (v verdict) isMisfit() bool { return v == foreign || v == homeless || v == 
 func (v verdict) advice(e *rdb.Entry) string {
 	switch v {
 	case foreign:
-		return fmt.Sprintf("a cluster has no type %[1]s; leave it out with --skip-types %[1]s", e.Foreign)
+		return fmt.Sprintf("ringkv does not support the type %[1]s; skip it with --skip-types %[1]s", e.Foreign)
 	case homeless:
-		return fmt.Sprintf("a cluster has databases 0 to %d; use --db %[2]d=PREFIX or --skip-db %[2]d", ring.Databases-1, e.DB)
+		return fmt.Sprintf("ringkv supports databases 0 to %d; use --db %[2]d=PREFIX or --skip-db %[2]d", ring.Databases-1, e.DB)
 	}
-	return fmt.Sprintf("it has a string of more than %s; leave it out with --skip-long", units.Bytes(MaxBytes))
+	return fmt.Sprintf("it contains a string larger than %s; skip it with --skip-long", units.Bytes(MaxBytes))
 }
 
 // hasDatabase reports whether keys of a database are imported.

@@ -27,7 +27,7 @@ func (s *scanned) Writer() string { return s.origin.String() }
 
 // Remarks implements Source.
 func (s *scanned) Remarks() []string {
-	return []string{"Keys are read one after the other: what changes meanwhile may be missing. Stop the writes for an exact copy."}
+	return []string{"Keys are read one at a time, so concurrent changes may be missed. Stop writes for an exact copy."}
 }
 
 // Close implements Source.
@@ -37,7 +37,7 @@ func (s *scanned) misfits(r *Rules) []string {
 	if s.unread == nil || r.SkipTypes[rdb.Function] {
 		return nil
 	}
-	const advice = "Allow FUNCTION DUMP, or leave out with --skip-types function"
+	const advice = "Allow FUNCTION DUMP, or skip them with --skip-types function"
 	return []string{fmt.Sprintf("function libraries cannot be read (%v). %s", s.unread, advice)}
 }
 

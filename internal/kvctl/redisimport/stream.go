@@ -32,14 +32,14 @@ func ParsePosition(text string) (p Position) {
 }
 
 // ErrForgotten means that a server does not know any more what it said after a position.
-var ErrForgotten = errors.New("the server does not know any more what has changed since")
+var ErrForgotten = errors.New("the server's replication backlog no longer has the changes needed to resume")
 
 // errFlushed is the command that has changed everything at a server.
 type errFlushed string
 
 // Error implements error.
 func (e errFlushed) Error() string {
-	return string(e) + " was executed there, and which keys of the cluster that concerns is not known: delete them, and begin anew"
+	return string(e) + " was run on the source, and kvctl cannot tell which keys in the cluster it affects: delete the imported keys and start over"
 }
 
 // errKeyless is a command that ringkv does not have and that names no keys, so that its effect cannot be copied.
@@ -48,9 +48,9 @@ type errKeyless string
 // Error implements error.
 func (e errKeyless) Error() string {
 	if foreignType(string(e)) != "" {
-		return fmt.Sprintf("%q was executed there, and a cluster has no modules: leave their data out with --skip-types module", string(e))
+		return fmt.Sprintf("%q was run on the source, and ringkv does not support modules: skip their data with --skip-types module", string(e))
 	}
-	return fmt.Sprintf("%q was executed there, and what it changed is not known: begin a new copy", string(e))
+	return fmt.Sprintf("%q was run on the source, and its effect is unknown: start the import over", string(e))
 }
 
 // ackEvery is how often a server hears how far its replica is; after a minute without it gives up.
@@ -94,7 +94,7 @@ func (s *stream) begin(ctx context.Context) (*respclient.Conn, *countedConn, err
 	return conn, counted, nil
 }
 
-const scanAdvice = "If the server cannot have a replica, stop its writes and use --scan"
+const scanAdvice = "If the server does not allow replication, stop its writes and use --scan"
 
 func (s *stream) handshake(ctx context.Context, conn *respclient.Conn) error {
 	// Valkey sends a replica of unknown version an old format, which cannot hold expiring fields. Redis refuses the option.

@@ -32,9 +32,9 @@ type textFile struct {
 // Writer implements Source.
 func (t *textFile) Writer() string {
 	if t.dataLog {
-		return "a program, as a log of PUT and DEL"
+		return "a program, as a log of PUT and DEL commands"
 	}
-	return "hand or by a script, as lines of commands"
+	return "hand or by a script, one command per line"
 }
 
 // Remarks implements Source.
@@ -73,7 +73,7 @@ func (t *textFile) replay() error {
 		return p.run(args)
 	})
 	if err == nil && p.multi {
-		err = errors.New("a MULTI has no EXEC")
+		err = errors.New("MULTI without EXEC")
 	}
 	if err == nil {
 		t.done = p
@@ -110,7 +110,7 @@ func (t *textFile) parse(line []byte) ([][]byte, error) {
 	case command.Is(name, "DEL") && len(key) > 0 && len(bytes.TrimSpace(value)) == 0:
 		return words("DEL", key), nil
 	}
-	return nil, fmt.Errorf("want PUT KEY VALUE or DEL KEY, not %.60q", line)
+	return nil, fmt.Errorf("expected PUT KEY VALUE or DEL KEY, got %.60q", line)
 }
 
 // cutWord returns the first word, and the rest from the blank after it.

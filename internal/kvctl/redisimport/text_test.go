@@ -36,11 +36,11 @@ func TestABadLineIsNamed(t *testing.T) {
 		"SET a it's\n":                    "line 1: unbalanced quotes",
 		"SET a 1\nCONFIG SET maxmemory 1": "line 2: CONFIG (this command does not act on keys)",
 		"SET a 1\nSELECT one\n":           "line 2: SELECT (invalid database number)",
-		"MULTI\nSET a 1\n":                "a MULTI has no EXEC",
-		"PUT a 1\nPUT b\n":                "line 2: want PUT KEY VALUE or DEL KEY",
+		"MULTI\nSET a 1\n":                "MULTI without EXEC",
+		"PUT a 1\nPUT b\n":                "line 2: expected PUT KEY VALUE or DEL KEY",
 		"SET a 1\nJSON.SET j . 1\n":       "--skip-types module",
-		"name,age\nAnn,3\n":               "no file of Redis or Valkey",
-		"# only a comment\n":              "no file of Redis or Valkey",
+		"name,age\nAnn,3\n":               "not a Redis or Valkey file",
+		"# only a comment\n":              "not a Redis or Valkey file",
 	} {
 		_, problem := imported(t, []byte(text), Rules{})
 		require.Contains(t, problem, want, "%q", text)

@@ -86,7 +86,7 @@ func (o *Origin) topology(ctx context.Context) (*topology, error) {
 			return err
 		}
 		if cmp.Or(t.seed["redis_mode"], t.seed["server_mode"], t.seed["mode"]) == "sentinel" {
-			return fmt.Errorf("%s is a Sentinel: name the primary, which SENTINEL GET-MASTER-ADDR-BY-NAME shows", o)
+			return fmt.Errorf("%s is a Sentinel: specify the primary, which SENTINEL GET-MASTER-ADDR-BY-NAME shows", o)
 		}
 		if !t.seed.isCluster() || o.OnlyNode {
 			return nil
@@ -136,7 +136,7 @@ func (o *Origin) stableTopology(ctx context.Context) (*topology, error) {
 		return t.servers[i].with(ctx, func(ctx context.Context, conn *respclient.Conn) error {
 			reply, err := conn.Do(ctx, "CLUSTER", "NODES")
 			if err == nil && (strings.Contains(string(reply.Text), "->-") || strings.Contains(string(reply.Text), "-<-")) {
-				err = fmt.Errorf("%w: run the command again when that is over", errResharded)
+				err = fmt.Errorf("%w: run the command again when the Redis Cluster is stable", errResharded)
 			}
 			if err != nil {
 				return fmt.Errorf("%s: %w", t.servers[i], err)
@@ -152,7 +152,7 @@ func (o *Origin) checkUnchanged(ctx context.Context, before *topology) error {
 	}
 	after, err := o.stableTopology(ctx)
 	if err == nil && !slices.Equal(before.slots, after.slots) {
-		return fmt.Errorf("%w: run the command again when that is over", errResharded)
+		return fmt.Errorf("%w: run the command again when the Redis Cluster is stable", errResharded)
 	}
 	return err
 }
@@ -167,7 +167,7 @@ func (o *Origin) Inspect(ctx context.Context, cutover bool) (remarks []string, e
 	case t.slots != nil:
 		remarks = append(remarks, "Importing the whole Redis Cluster, from its primaries "+strings.Join(t.addresses(), ", ")+".")
 	case t.seed.isCluster():
-		remarks = append(remarks, fmt.Sprintf("Importing only the slots of %s. The other primaries of its Redis Cluster are left out.", o))
+		remarks = append(remarks, fmt.Sprintf("Importing only the slots of %s. The other primaries of its Redis Cluster are skipped.", o))
 	}
 	for _, server := range t.servers {
 		info, err := server.info(ctx)
@@ -184,7 +184,7 @@ func (o *Origin) Inspect(ctx context.Context, cutover bool) (remarks []string, e
 			remarks = append(remarks, fmt.Sprintf("%s is a replica that has lost its primary, so its data may be stale.", server))
 		}
 		if info["min_slaves_good_slaves"] != "" {
-			remarks = append(remarks, fmt.Sprintf("%s counts kvctl as a replica: raise min-replicas-to-write by one meanwhile.", server))
+			remarks = append(remarks, fmt.Sprintf("%s counts kvctl as a replica: raise min-replicas-to-write by one during the import.", server))
 		}
 	}
 	return remarks, nil
@@ -197,7 +197,7 @@ func (o *Origin) checkPrimary(info serverInfo) error {
 		primary := net.JoinHostPort(info["master_host"], info["master_port"])
 		return fmt.Errorf("%s is a replica, and pausing it does not stop writes: run --cutover against its primary, %s", o, primary)
 	case info["master_repl_offset"] == "":
-		return errors.New(o.address + " does not show its replication offset: allow the user to run INFO")
+		return errors.New(o.address + " does not report its replication offset: allow the user to run INFO")
 	}
 	return nil
 }

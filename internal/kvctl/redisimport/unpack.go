@@ -28,7 +28,7 @@ func unpack(in io.Reader) (*bufio.Reader, error) {
 	case bytes.HasPrefix(head, []byte("BZh")):
 		unpacked, err = bzip2.NewReader(file), nil
 	case bytes.HasPrefix(head, []byte("\xfd7zXZ")), bytes.HasPrefix(head, []byte("\x04\x22\x4d\x18")), bytes.HasPrefix(head, []byte("PK")):
-		return nil, errors.New("it is packed as xz, lz4 or zip: unpack it, and give - to read the standard input")
+		return nil, errors.New("xz, lz4 and zip are not supported: decompress the file, and pass - to read it from standard input")
 	default:
 		return file, nil
 	}

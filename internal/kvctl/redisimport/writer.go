@@ -177,7 +177,7 @@ func (w *Writer) reply(b *batch, r *request, reply *respclient.Reply) {
 // wait pauses before something is sent again, or returns why it is not.
 func wait(ctx context.Context, began time.Time, failed error) error {
 	if time.Since(began) > patience {
-		return fmt.Errorf("the cluster has not taken a write for %v: %w", patience, failed)
+		return fmt.Errorf("the cluster has not accepted a write for %v: %w", patience, failed)
 	}
 	select {
 	case <-ctx.Done():

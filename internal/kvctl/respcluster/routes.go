@@ -52,7 +52,7 @@ func NewRoutes(ctx context.Context, o Options) (*Routes, error) {
 	}
 	for slot := range r.slots {
 		if r.slots[slot].Load() == nil {
-			return nil, fmt.Errorf("no server has slot %d: the cluster is not complete", slot)
+			return nil, fmt.Errorf("no server serves slot %d: the cluster is incomplete", slot)
 		}
 	}
 	return r, nil
@@ -112,7 +112,7 @@ func (r *Routes) ask(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
-		errs = append(errs, fmt.Errorf("ask %s who serves which slots: %w", address, err))
+		errs = append(errs, fmt.Errorf("get the slot map from %s: %w", address, err))
 	}
 	return errors.Join(errs...)
 }

@@ -51,5 +51,5 @@ func TestAPipeRunsEveryLineAndCountsWhatFailed(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 3, failed)
 	require.Equal(t, []string{"good|1", "bad", "no", "good|2", "exit"}, ran)
-	require.Equal(t, "line 4: it is bad\nline 5: a quote is not closed\n", said.String())
+	require.Equal(t, "line 4: it is bad\nline 5: unterminated quote\n", said.String())
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // errQuote means that a quotation was begun and not ended.
-var errQuote = errors.New("a quote is not closed")
+var errQuote = errors.New("unterminated quote")
 
 // Split cuts a line into words as a person means them: at blanks, but not within
 // quotes. In double quotes a backslash begins an escape of Go (\n, \x00, \"), so
@@ -56,7 +56,7 @@ func cutWord(line string) (word, rest string, err error) {
 			line = line[len(quoted):]
 		case '\\':
 			if len(line) == 1 {
-				return "", "", errors.New("nothing follows the backslash at the end")
+				return "", "", errors.New("trailing backslash")
 			}
 			b.WriteByte(line[1])
 			line = line[2:]

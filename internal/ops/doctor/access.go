@@ -20,8 +20,8 @@ func (e *exam) access() {
 	}
 	for i := range e.o.Nodes {
 		if n := &e.o.Nodes[i]; n.Status != nil && n.Status.UsersRevision < newest {
-			e.problem("see whether it reaches the other nodes: it gets them by itself then",
-				"node %s has earlier users than the others (revision %d, not %d): who was deleted or restricted since can still use it", n.Name, n.Status.UsersRevision, newest)
+			e.problem("check that the node can reach its peers; it then updates its users automatically",
+				"node %s has an outdated user list (revision %d instead of %d): users deleted or restricted since then still have access to it", n.Name, n.Status.UsersRevision, newest)
 		}
 	}
 	if !answer || !e.reachable() {
@@ -29,11 +29,11 @@ func (e *exam) access() {
 	}
 	switch {
 	case newest == 0 || e.o.Users != nil && e.o.Users.Mode == cluster.AccessOpen:
-		e.note("give it a password: https://github.com/ringkv/ringkv/blob/main/docs/security.md#a-cluster-that-runs-already",
-			"there are no passwords: whoever reaches a node can read and change all data")
+		e.note("set a password: https://github.com/ringkv/ringkv/blob/main/docs/security.md#enable-authentication-on-a-running-cluster",
+			"authentication is disabled: anyone who can reach a node can read and modify all data")
 	case !slices.ContainsFunc(e.o.Nodes, func(n target.Node) bool { return n.Status != nil && n.Status.ClusterTLSAddress != "" }):
-		e.note("open the ports with TLS: https://github.com/ringkv/ringkv/blob/main/docs/operate/secure.md#tls-for-clients",
-			"passwords and data cross the network as clear text: there is no TLS for clients")
+		e.note("enable TLS: https://github.com/ringkv/ringkv/blob/main/docs/operate/secure.md#tls-for-clients",
+			"TLS is not enabled for clients: passwords and data cross the network in plaintext")
 	}
 }
 
@@ -60,10 +60,10 @@ func (e *exam) certificates() {
 		if ends.Sub(e.o.At) > lastDays {
 			continue
 		}
-		advice := "replace the files of --peer-cert-file and --peer-key-file: no restart is needed"
+		advice := "replace the files given by --peer-cert-file and --peer-key-file: no restart is needed"
 		if e.o.Object != "" {
-			advice = "the operator renews it, unless the Secret is your own: see the condition Degraded with KUBECTL describe OBJECT"
+			advice = "the operator renews it, unless you provide the Secret yourself: check the Degraded condition with KUBECTL describe OBJECT"
 		}
-		e.problem(advice, "the certificate with which node %s talks to the others ends at %s: it cannot connect to them after that", n.Name, ends.UTC().Format(time.RFC3339))
+		e.problem(advice, "the peer certificate of node %s expires at %s: after that, the node cannot connect to other nodes", n.Name, ends.UTC().Format(time.RFC3339))
 	}
 }

@@ -22,7 +22,7 @@ func (e *exam) backups() {
 	case s.Settings.Place.URL == "":
 		if e.reachable() { // it is more than a trial on this machine
 			e.note("https://github.com/ringkv/ringkv/blob/main/docs/operate/backup.md#enable-backups",
-				"there are no backups: copies do not help against a wrong command or a deleted namespace")
+				"backups are not configured: replication does not protect against a mistaken command or a deleted namespace")
 		}
 		return
 	}
@@ -52,13 +52,13 @@ func (e *exam) ages() {
 	}
 	since := func(m cluster.Millis) time.Duration { return e.o.At.Sub(time.UnixMilli(int64(m))) }
 	if until := max(newest.Taken, newest.RestorableTo); since(until) > oldBackup {
-		e.note("PROGRAM backup now", "what was written since %s is in no backup", target.Moment(until, e.o.At))
+		e.note("PROGRAM backup now", "writes since %s are not in any backup", target.Moment(until, e.o.At))
 	}
 	var verified cluster.Millis
 	for _, b := range s.Backups {
 		verified = max(verified, b.Verified)
 	}
 	if verified > 0 && since(verified) > longUnread {
-		e.note("PROGRAM backup verify latest", "no backup was read back since %s", target.Moment(verified, e.o.At))
+		e.note("PROGRAM backup verify latest", "no backup has been verified since %s", target.Moment(verified, e.o.At))
 	}
 }

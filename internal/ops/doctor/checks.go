@@ -16,7 +16,7 @@ import (
 // operator: whether anybody carries out what is wished.
 func (e *exam) operator() {
 	if e.o.Stale != "" {
-		e.problem(e.o.Remedy, "%s: until then nobody carries out changes, replaces lost copies or starts nodes again", e.o.Stale)
+		e.problem(e.o.Remedy, "%s: changes are not applied, lost replicas are not rebuilt and nodes are not restarted until this is fixed", e.o.Stale)
 	}
 }
 
@@ -24,7 +24,7 @@ func (e *exam) operator() {
 func (e *exam) coordinator() {
 	e.operator()
 	if e.o.RecordErr != nil {
-		e.problem("restore it: nothing is changed without it", "the coordinator's record cannot be read: %v", e.o.RecordErr)
+		e.problem("restore the cluster record: no changes are made without it", "the cluster record cannot be read: %v", e.o.RecordErr)
 	}
 	for _, b := range e.o.Blocked {
 		for _, fault := range faults(b) {
@@ -37,7 +37,7 @@ func (e *exam) coordinator() {
 		}
 	}
 	if e.settling() {
-		e.note("", "data is moving: %d of %d copies of partitions made", e.o.Progress.MovesDone, e.o.Progress.MovesTotal)
+		e.note("", "rebalancing: %d of %d replicas moved", e.o.Progress.MovesDone, e.o.Progress.MovesTotal)
 	}
 }
 
@@ -71,7 +71,7 @@ func (e *exam) nodes() {
 		case !n.Up():
 			e.problem(e.bringBack(n), "node %s is down: %v", n.Name, n.Err)
 		case n.NotReady != "":
-			e.problem("if it stays so, look at the partitions below and at the node's log", "node %s is not ready: %s", n.Name, n.NotReady)
+			e.problem("if this persists, check the partitions listed below and the node's log", "node %s is not ready: %s", n.Name, n.NotReady)
 		}
 		if n.Status == nil {
 			continue
@@ -89,17 +89,17 @@ func (e *exam) bringBack(n *target.Node) string {
 	switch {
 	case e.o.Object == "":
 		if n.LastExit != "" {
-			return fmt.Sprintf("its process ended (%s): look at its log and bring it back with its volume", n.LastExit)
+			return fmt.Sprintf("its process exited (%s): check its log and restart it with its volume", n.LastExit)
 		}
-		return "look at its log and bring it back with its volume"
+		return "check its log and restart it with its volume"
 	case n.Volume != nil && n.Volume.Closed:
-		return fmt.Sprintf("kubectl uncordon %s; if that machine will not be back: PROGRAM emptymachine %[1]s", n.Volume.Machine)
+		return fmt.Sprintf("kubectl uncordon %s; if that machine is not coming back: PROGRAM emptymachine %[1]s", n.Volume.Machine)
 	case n.Volume != nil && n.Volume.Waits:
 		return "KUBECTL describe pvc " + n.Volume.Claim
 	case n.Life == "":
-		return "see why Kubernetes makes no pod: KUBECTL get events --sort-by=.lastTimestamp"
+		return "find out why Kubernetes is not creating the pod: KUBECTL get events --sort-by=.lastTimestamp"
 	case n.LastExit != "":
-		return fmt.Sprintf("its process ended (%s): KUBECTL logs %s --previous; if its volume is lost or damaged: PROGRAM replacevolume %[2]s", n.LastExit, n.Name)
+		return fmt.Sprintf("its process exited (%s): KUBECTL logs %s --previous; if its volume is lost or damaged: PROGRAM replacevolume %[2]s", n.LastExit, n.Name)
 	}
 	return fmt.Sprintf("KUBECTL describe pod %s; if its volume is lost: PROGRAM replacevolume %[1]s", n.Name)
 }
@@ -118,7 +118,7 @@ func (e *exam) machines() {
 	}
 	for _, machine := range slices.Sorted(maps.Keys(on)) {
 		if len(on[machine]) > 1 && waits[machine] {
-			e.problem("PROGRAM emptymachine "+machine, "machine %s cannot be drained: it alone has the volumes of %s, and only one node may be away at a time", machine, list(on[machine]))
+			e.problem("PROGRAM emptymachine "+machine, "machine %s cannot be drained: the volumes of %s are local to it, and only one node may be down at a time", machine, list(on[machine]))
 		}
 	}
 }
@@ -147,12 +147,12 @@ func (e *exam) leaders() {
 	if len(lost) > 0 {
 		advice := "wait until the nodes have started"
 		if len(down) > 0 {
-			advice = "bring back " + list(slices.Sorted(maps.Keys(down))) + ", enough of them for a majority of each partition's copies"
+			advice = "bring back " + list(slices.Sorted(maps.Keys(down))) + ", or enough of them to give each partition a quorum"
 		}
-		e.problem(advice, "%s can be neither read nor written, since no majority of their copies answers: %s", units.Plural(len(lost), "partition"), list(lost))
+		e.problem(advice, "%s unavailable for reads and writes, because a majority of replicas is down: %s", units.Plural(len(lost), "partition"), list(lost))
 	}
 	if len(undecided) > 0 {
-		e.problem(electing, "%s without a leader, although a majority answers: %s", units.Plural(len(undecided), "partition"), list(undecided))
+		e.problem(electing, "%s without a leader, although a majority of replicas is up: %s", units.Plural(len(undecided), "partition"), list(undecided))
 	}
 }
 
@@ -170,14 +170,14 @@ func (e *exam) copies() {
 		}
 	}
 	if len(last) > 0 {
-		e.problem("keep the node that has it running, and bring the others back", "one good copy alone is left of %s: %s", units.Plural(len(last), "partition"), list(last))
+		e.problem("keep the node with that replica running, and bring back the others", "only one healthy replica is left for %s: %s", units.Plural(len(last), "partition"), list(last))
 	}
 	if len(few) > 0 {
 		advice := "bring back the nodes that are down"
 		if e.settling() {
-			advice = "the missing ones are being made"
+			advice = "wait for the missing replicas to be rebuilt"
 		}
-		e.problem(advice, "fewer than %d good copies of %s: %s", wanted, units.Plural(len(few), "partition"), list(few))
+		e.problem(advice, "fewer than %d healthy replicas for %s: %s", wanted, units.Plural(len(few), "partition"), list(few))
 	}
 }
 
@@ -186,8 +186,8 @@ func (e *exam) damage() {
 	for _, p := range e.partitions {
 		for _, c := range p.Copies {
 			if c.Refused != "" {
-				e.problem("it is made anew from the others by itself; check the disk of that node (kvctl wal verify, on its volume while it is stopped, says what is damaged)",
-					"the copy of partition %d on %s is damaged: %s", p.ID, c.Node, c.Refused)
+				e.problem("the replica is rebuilt automatically; check the node's disk (for details, stop the node and run kvctl wal verify on its volume)",
+					"the replica of partition %d on %s is damaged: %s", p.ID, c.Node, c.Refused)
 			}
 		}
 	}
@@ -207,24 +207,24 @@ func (e *exam) room() {
 			continue
 		}
 		free := fmt.Sprintf("%s of %s free", units.Bytes(s.DiskFree), units.Bytes(s.DiskTotal))
-		data := fmt.Sprintf("%s of data, and can take snapshots of %s", units.Bytes(s.DiskData), units.Bytes(s.DiskDataLimit))
+		data := fmt.Sprintf("%s of data, and has snapshot space for %s", units.Bytes(s.DiskData), units.Bytes(s.DiskDataLimit))
 		full := slices.IndexFunc(s.Problems, func(p string) bool { return strings.HasPrefix(p, cluster.DiskIsFull) })
 		switch {
 		case full >= 0:
 			_, advice, _ := strings.Cut(s.Problems[full], "; ")
-			e.problem(cmp.Or(advice, "give it a larger volume, add nodes, or delete what else is on it"),
-				"%s refuses writes, since its disk is almost full: %s", n.Name, free)
+			e.problem(cmp.Or(advice, "expand its volume, add nodes, or delete other files from the volume"),
+				"%s rejects writes because its disk is almost full: %s", n.Name, free)
 		case s.DiskTotal > 0 && float64(s.DiskFree)/float64(s.DiskTotal) < lowDisk:
-			e.problem("give it a larger volume or add nodes: writes are refused before the disk is full", "the disk of %s is almost full: %s", n.Name, free)
+			e.problem("expand its volume or add nodes: writes are rejected before the disk is completely full", "the disk of %s is almost full: %s", n.Name, free)
 		case s.DiskDataLimit > 0 && float64(s.DiskData)/float64(s.DiskDataLimit) > 1-lessDisk:
-			e.problem("give it a larger volume, add nodes or delete keys: at the limit, writes to all its partitions get DISKFULL",
+			e.problem("expand its volume, add nodes or delete keys: at the limit, writes to all its partitions fail with DISKFULL",
 				"the disk of %s holds %s", n.Name, data)
 		case s.DiskTotal > 0 && float64(s.DiskFree)/float64(s.DiskTotal) < lessDisk:
-			e.note("plan for a larger volume or more nodes", "the disk of %s fills up: %s", n.Name, free)
+			e.note("plan for a larger volume or more nodes", "the disk of %s is filling up: %s", n.Name, free)
 		}
 		if used := float64(s.MemoryUsed) / float64(s.MemoryLimit); s.MemoryLimit > 0 && used > 1-lowMemory {
-			e.problem("give it more memory, delete keys, or add nodes to every zone: at the limit, writes to all its partitions get OOM",
-				"the data of %s takes %s of the %s that it may take", n.Name, units.Bytes(s.MemoryUsed), units.Bytes(s.MemoryLimit))
+			e.problem("give it more memory, delete keys, or add nodes in every zone: at the limit, writes to all its partitions fail with OOM",
+				"%s uses %s of its %s memory limit", n.Name, units.Bytes(s.MemoryUsed), units.Bytes(s.MemoryLimit))
 		}
 	}
 }
@@ -240,17 +240,17 @@ func (e *exam) maps() {
 		switch {
 		case s == nil:
 		case s.ClusterID != "" && s.ClusterID != m.ClusterID:
-			e.problem("give it an empty volume, or take it away", "node %s belongs to another cluster: %s", n.Name, s.ClusterID)
+			e.problem("give it an empty volume, or remove it", "node %s belongs to another cluster: %s", n.Name, s.ClusterID)
 		case s.Revision > m.Revision:
-			e.problem("restore the coordinator's newest record: with an old one nothing is changed",
-				"node %s has map revision %d, the coordinator's record only %d", n.Name, s.Revision, m.Revision)
+			e.problem("restore the latest cluster record: no changes are made while it is stale",
+				"node %s has map revision %d, but the cluster record has only revision %d", n.Name, s.Revision, m.Revision)
 		case s.Revision < m.Revision:
-			e.note("", "node %s has map revision %d and is about to get %d", n.Name, s.Revision, m.Revision)
+			e.note("", "node %s has map revision %d and has not received revision %d yet", n.Name, s.Revision, m.Revision)
 		}
 	}
 	for _, member := range m.Members {
 		if member.State == cluster.MemberLost {
-			e.problem("its copies are made anew from the others; nothing to do but to find out why", "the volume of node %s (%s) is lost", member.Name, member.ID.Short())
+			e.problem("find out why; its replicas are rebuilt automatically from the other nodes", "the volume of node %s (%s) is lost", member.Name, member.ID.Short())
 		}
 	}
 }
@@ -261,7 +261,7 @@ const manyRestarts = 3
 func (e *exam) restarts() {
 	for _, n := range e.o.Nodes {
 		if n.Restarts >= manyRestarts {
-			e.note("look at its log for the reason", "node %s was started again %d times; it ended with: %s", n.Name, n.Restarts, n.LastExit)
+			e.note("check its log for the cause", "node %s has restarted %d times; last exit: %s", n.Name, n.Restarts, n.LastExit)
 		}
 	}
 }
@@ -279,7 +279,7 @@ func (e *exam) lag() {
 		}
 	}
 	for _, node := range slices.Sorted(maps.Keys(worst)) {
-		e.problem("look at its disk (ringkv_log_sync_seconds_max) and its network", "copies on %s are up to %s log entries behind", node, units.Count(worst[node]))
+		e.problem("check its disk (ringkv_log_sync_seconds_max) and its network", "replicas on %s lag by up to %s log entries", node, units.Count(worst[node]))
 	}
 }
 
@@ -308,7 +308,7 @@ func (e *exam) zones() {
 		}
 	}
 	if len(together) > 0 {
-		e.note("moves spread them by themselves where the nodes allow it", "all copies in one zone: %s: %s", units.Plural(len(together), "partition"), list(together))
+		e.note("the coordinator spreads replicas across zones automatically where the nodes allow it", "all replicas are in one zone for %s: %s", units.Plural(len(together), "partition"), list(together))
 	}
 }
 
@@ -316,9 +316,9 @@ func (e *exam) zones() {
 func (e *exam) durability() {
 	switch e.o.ReplicationFactor() {
 	case 1:
-		e.note(e.moreCopies(), "there is one copy of every key: what its node loses is lost")
+		e.note(e.moreCopies(), "the replication factor is 1: losing a node's volume loses its data")
 	case 2:
-		e.note(e.moreCopies(), "there are two copies of every key: writes need both, and wait while one node is down")
+		e.note(e.moreCopies(), "the replication factor is 2: writes need both replicas and block while either node is down")
 	}
 }
 

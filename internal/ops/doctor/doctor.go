@@ -32,7 +32,7 @@ func Examine(o *target.Observation, program string) []Finding {
 	e := &exam{o: o, program: program, partitions: o.Partitions()}
 	if o.Stopped && !slices.ContainsFunc(o.Nodes, func(n target.Node) bool { return n.Up() }) {
 		e.operator()
-		e.note("PROGRAM start", "the cluster is stopped: no node runs, and the data stays on the volumes")
+		e.note("PROGRAM start", "the cluster is stopped: no nodes are running, and the data is kept on the volumes")
 		return e.findings
 	}
 	for _, check := range []func(*exam){

@@ -23,7 +23,7 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 	}{
 		"a node is down": {
 			harm: func(o *target.Observation) { targettest.Down(o, "n2"); targettest.Lead(o) },
-			want: []string{"node n2 is down: dial tcp n2:7000: connect: connection refused", "fewer than 3 good copies of 16 partitions: 0, 1, 2, 3, 4 and 11 more"},
+			want: []string{"node n2 is down: dial tcp n2:7000: connect: connection refused", "fewer than 3 healthy replicas for 16 partitions: 0, 1, 2, 3, 4 and 11 more"},
 		},
 		"an election runs": {
 			harm: func(o *target.Observation) {
@@ -33,11 +33,11 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 					}
 				}
 			},
-			want: []string{"1 partition without a leader, although a majority answers: 7"},
+			want: []string{"1 partition without a leader, although a majority of replicas is up: 7"},
 		},
 		"the majority is gone": {
 			harm: func(o *target.Observation) { targettest.Down(o, "n2"); targettest.Down(o, "n3") },
-			want: []string{"node n2 is down", "node n3 is down", "can be neither read nor written, since no majority of their copies answers", "good copy alone is left"},
+			want: []string{"node n2 is down", "node n3 is down", "unavailable for reads and writes, because a majority of replicas is down", "only one healthy replica is left"},
 		},
 		"a copy is damaged": {
 			harm: func(o *target.Observation) {
@@ -45,7 +45,7 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 				r.State, r.Reason, r.Role, r.Progress = cluster.ReplicaRefused, "segment 4 offset 96: checksum", "", nil
 				targettest.Lead(o)
 			},
-			want: []string{"fewer than 3 good copies of 1 partition: 5", "the copy of partition 5 on n1 is damaged: segment 4 offset 96: checksum"},
+			want: []string{"fewer than 3 healthy replicas for 1 partition: 5", "the replica of partition 5 on n1 is damaged: segment 4 offset 96: checksum"},
 		},
 		"a disk is almost full": {
 			harm: func(o *target.Observation) { o.Nodes[1].Status.DiskFree = 5 << 30 },
@@ -53,12 +53,12 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 		},
 		"the next snapshot barely fits": {
 			harm: func(o *target.Observation) { s := o.Nodes[1].Status; s.DiskData, s.DiskDataLimit = 40<<30, 45<<30 },
-			want: []string{"the disk of n2 holds 40.0 GiB of data, and can take snapshots of 45.0 GiB"},
+			want: []string{"the disk of n2 holds 40.0 GiB of data, and has snapshot space for 45.0 GiB"},
 		},
 		"a disk fills up": {
 			healthy: true,
 			harm:    func(o *target.Observation) { o.Nodes[1].Status.DiskFree = 12 << 30 },
-			want:    []string{"the disk of n2 fills up: 12.0 GiB of 100.0 GiB free"},
+			want:    []string{"the disk of n2 is filling up: 12.0 GiB of 100.0 GiB free"},
 		},
 		"the last backup is old": {
 			healthy: true,
@@ -66,11 +66,11 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 				o.Backups = &targettest.NewBackups().Status
 				o.At = o.At.Add(10 * 24 * time.Hour)
 			},
-			want: []string{"is in no backup", "no backup was read back since"},
+			want: []string{"are not in any backup", "no backup has been verified since"},
 		},
 		"memory is almost full": {
 			harm: func(o *target.Observation) { o.Nodes[0].Status.MemoryUsed = 900 << 20 },
-			want: []string{"the data of n1 takes 900.0 MiB of the 1.0 GiB that it may take"},
+			want: []string{"n1 uses 900.0 MiB of its 1.0 GiB memory limit"},
 		},
 		"a node says so itself": {
 			harm: func(o *target.Observation) { o.Nodes[2].Status.Problems = []string{"it has a cold"} },
@@ -81,7 +81,7 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 				o.Nodes[2].Status.Problems = []string{cluster.DiskIsFull + ": writes are refused"}
 				o.Nodes[2].Status.DiskFree = 5 << 30
 			},
-			want: []string{"n3 refuses writes, since its disk is almost full: 5.0 GiB of 100.0 GiB free"},
+			want: []string{"n3 rejects writes because its disk is almost full: 5.0 GiB of 100.0 GiB free"},
 		},
 		"the coordinator is blocked": {
 			harm: func(o *target.Observation) { o.Blocked = []string{"TooFewNodes: ask for more"} },
@@ -89,7 +89,7 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 		},
 		"the record is old": {
 			harm: func(o *target.Observation) { o.Nodes[0].Status.Revision = 9 },
-			want: []string{"node n1 has map revision 9, the coordinator's record only 1"},
+			want: []string{"node n1 has map revision 9, but the cluster record has only revision 1"},
 		},
 		"a node of another cluster": {
 			harm: func(o *target.Observation) { o.Nodes[0].Status.ClusterID = "c2" },
@@ -104,7 +104,7 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 					}
 				}
 			},
-			want: []string{"are up to 50,000 log entries behind"},
+			want: []string{"lag by up to 50,000 log entries"},
 		},
 		"weaknesses are no problems": {
 			healthy: true,
@@ -115,13 +115,13 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 				o.Progress = target.Progress{MovesDone: 1, MovesTotal: 3}
 			},
 			want: []string{
-				"data is moving: 1 of 3 copies of partitions made", "node n1 was started again 4 times; it ended with: exit status 2",
-				"there is one copy of every key", "nodes run different versions: v1, v2",
+				"rebalancing: 1 of 3 replicas moved", "node n1 has restarted 4 times; last exit: exit status 2",
+				"the replication factor is 1", "nodes run different versions: v1, v2",
 			},
 		},
 		"the operator is away": {
 			harm: func(o *target.Observation) { o.Stale = "the operator has not answered for 2 minutes" },
-			want: []string{"the operator has not answered for 2 minutes: until then nobody carries out changes"},
+			want: []string{"the operator has not answered for 2 minutes: changes are not applied"},
 		},
 		"several faults in one condition": {
 			harm: func(o *target.Observation) {
@@ -137,7 +137,7 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 				targettest.Down(o, "n2")
 				targettest.Lead(o)
 			},
-			want: []string{"node n2 is down", "machine worker2 cannot be drained: it alone has the volumes of n1 (data-n1), n2 (data-n2)", "fewer than 3 good copies"},
+			want: []string{"node n2 is down", "machine worker2 cannot be drained: the volumes of n1 (data-n1), n2 (data-n2) are local to it", "fewer than 3 healthy replicas"},
 		},
 		"a stopped cluster is well": {
 			healthy: true,
@@ -167,12 +167,12 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 				}
 				o.Users = nil
 			},
-			want: []string{"there are no passwords"},
+			want: []string{"authentication is disabled"},
 		},
 		"everybody gets in again": {
 			healthy: true,
 			harm:    func(o *target.Observation) { o.Users.Mode = cluster.AccessOpen },
-			want:    []string{"there are no passwords"},
+			want:    []string{"authentication is disabled"},
 		},
 		"nobody else reaches it": {
 			healthy: true,
@@ -190,18 +190,18 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 					o.Nodes[i].Status.ClusterTLSAddress = ""
 				}
 			},
-			want: []string{"passwords and data cross the network as clear text"},
+			want: []string{"passwords and data cross the network in plaintext"},
 		},
 		"a node has not heard of who was deleted": {
 			harm: func(o *target.Observation) { o.Nodes[1].Status.UsersRevision = 7 },
-			want: []string{"node n1 has earlier users than the others (revision 1, not 7)", "node n3 has earlier users"},
+			want: []string{"node n1 has an outdated user list (revision 1 instead of 7)", "node n3 has an outdated user list"},
 		},
 		"a certificate ends": {
 			harm: func(o *target.Observation) {
 				o.Nodes[0].Status.PeerTLS.Expires = cluster.MillisOf(o.At.Add(29 * 24 * time.Hour))
 				o.Nodes[1].Status.PeerTLS.Expires = cluster.MillisOf(o.At.Add(31 * 24 * time.Hour))
 			},
-			want: []string{"node n1 talks to the others ends at 2026-01-31T03:04:05Z"},
+			want: []string{"the peer certificate of node n1 expires at 2026-01-31T03:04:05Z"},
 		},
 		"all copies in one zone": {
 			healthy: true,
@@ -209,7 +209,7 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 				*o = *targettest.Observe(4, 16, 3)
 				o.Nodes[3].Zone = "b"
 			},
-			want: []string{"all copies in one zone: "},
+			want: []string{"all replicas are in one zone for "},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -230,12 +230,12 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 
 func TestWhatToDoIsSpelledAsItIsTyped(t *testing.T) {
 	for _, test := range []struct{ program, object, blocked, want string }{
-		{"kubectl kv -n shop ", "kvcluster/demo", "StorageRefused: x", "set spec.storage to what the message says is possible: kubectl -n shop edit kvcluster/demo"},
-		{"kubectl kv -n shop ", "kvcluster/demo", "Paused: x", "let data move again: kubectl -n shop patch kvcluster/demo --type merge -p '{\"spec\":{\"rebalance\":{\"paused\":false}}}'"},
-		{"kvctl --dir x ", "", "NotEnoughRoom: x", "keep more nodes: kvctl --dir x addnode; or give them larger volumes or more memory"},
-		{"", "", "NotEnoughRoom: x", "keep more nodes: addnode; or give them larger volumes or more memory"},
+		{"kubectl kv -n shop ", "kvcluster/demo", "StorageRefused: x", "set spec.storage to a value that the message allows: kubectl -n shop edit kvcluster/demo"},
+		{"kubectl kv -n shop ", "kvcluster/demo", "Paused: x", "resume rebalancing: kubectl -n shop patch kvcluster/demo --type merge -p '{\"spec\":{\"rebalance\":{\"paused\":false}}}'"},
+		{"kvctl --dir x ", "", "NotEnoughRoom: x", "run more nodes: kvctl --dir x addnode; or give the nodes larger volumes or more memory"},
+		{"", "", "NotEnoughRoom: x", "run more nodes: addnode; or give the nodes larger volumes or more memory"},
 		{"kvctl ", "", "Unavailable: x", electing},
-		{"kvctl ", "", "PartitionsFixed: x", "run the newest image on all nodes, or set spec.partitions back"},
+		{"kvctl ", "", "PartitionsFixed: x", "run the newest image on all nodes, or revert spec.partitions"},
 	} {
 		o := targettest.Observe(3, 16, 3)
 		o.Namespace, o.Object, o.Blocked = "shop", test.object, []string{test.blocked}

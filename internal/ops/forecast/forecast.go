@@ -98,7 +98,7 @@ func Make(t target.Target, o *target.Observation, w Wish) (*Forecast, error) {
 		}
 	}
 	if o.Record == nil {
-		return nil, fmt.Errorf("nothing can be planned without the coordinator's record: %w", cmp.Or(o.RecordErr, errNoRecord))
+		return nil, fmt.Errorf("cannot plan without the cluster record: %w", cmp.Or(o.RecordErr, errNoRecord))
 	}
 	preview, err := coordinator.Preview(in)
 	if err != nil {
@@ -107,7 +107,7 @@ func Make(t target.Target, o *target.Observation, w Wish) (*Forecast, error) {
 	return assemble(o, seats, in.Spec, &preview), nil
 }
 
-var errNoRecord = errors.New("there is none")
+var errNoRecord = errors.New("it does not exist")
 
 // spec is the wish in the coordinator's words. What is not wished stays.
 func spec(o *target.Observation, w Wish) coordinator.Spec {
@@ -140,7 +140,7 @@ func wishedSeats(t target.Target, o *target.Observation, w Wish) ([]wishedSeat, 
 	}
 	for _, name := range w.Remove {
 		if o.Node(name) == nil {
-			return nil, fmt.Errorf("there is no node %s", name)
+			return nil, fmt.Errorf("node %s not found", name)
 		}
 		leaving[name] = true
 	}
@@ -172,7 +172,7 @@ func wishedSeats(t target.Target, o *target.Observation, w Wish) ([]wishedSeat, 
 	}
 	for _, name := range add {
 		if o.Node(name) != nil {
-			return nil, fmt.Errorf("there is a node %s already", name)
+			return nil, fmt.Errorf("node %s already exists", name)
 		}
 		seats = append(seats, wishedSeat{
 			seat:   coordinator.Seat{Name: name, Wanted: true},

@@ -41,9 +41,9 @@ func (v *View) SVG() string {
 
 func copiesOf(n int) string {
 	if n == 1 {
-		return "1 copy"
+		return "1 replica"
 	}
-	return fmt.Sprintf("%d copies", n)
+	return fmt.Sprintf("%d replicas", n)
 }
 
 // drawing is SVG text that grows.
@@ -107,7 +107,7 @@ func (v *View) drawPartitions(d *drawing) {
 					fill = "#c9ced3"
 				}
 			}
-			part := "has a copy"
+			part := "has a replica"
 			if band == 0 && p.Leader != "" {
 				part = "leads"
 			}
@@ -139,7 +139,7 @@ func arc(from, to, outer, inner float64) string {
 func (v *View) drawTable(d *drawing) {
 	d.text(tableLeft, 60, 21, "start", "#1b2733", v.Title)
 	d.text(tableLeft, 84, 13, "start", "#5b6875", "outside: virtual nodes; bands: the leader of each partition,")
-	d.text(tableLeft, 101, 13, "start", "#5b6875", "then its other copies; bars: keys in a node's copies")
+	d.text(tableLeft, 101, 13, "start", "#5b6875", "then its other replicas; bars: keys stored on each node")
 	most := uint64(1)
 	for _, n := range v.Nodes {
 		most = max(most, n.Keys)

@@ -79,7 +79,7 @@ func (b *nodeBackups) ask(ctx context.Context, again bool, call func(context.Con
 		}
 		b.see(o)
 	}
-	err := fmt.Errorf("%w: no node answers", ErrUnreachable)
+	err := fmt.Errorf("%w: no node responds", ErrUnreachable)
 	for _, node := range b.nodes {
 		var heard bool
 		if heard, err = b.askNode(ctx, node, call); err == nil {
@@ -91,7 +91,7 @@ func (b *nodeBackups) ask(ctx context.Context, again bool, call func(context.Con
 	}
 	b.nodes = nil // others may be there now
 	if b.old && !answered(err) {
-		return fmt.Errorf("%w: the nodes may run a build that knows no backups: upgrade them (%w)", ErrRefused, err)
+		return fmt.Errorf("%w: the nodes may be running a version without backup support: upgrade them (%w)", ErrRefused, err)
 	}
 	return inWords(err)
 }
@@ -186,9 +186,9 @@ func Newest(s *cluster.BackupsStatus) *cluster.Backup {
 func Restorable(s *cluster.BackupsStatus, now time.Time) string {
 	b := Newest(s)
 	if b == nil {
-		return "there is no backup yet"
+		return "no backups yet"
 	}
-	text := "restorable until " + Moment(max(b.Taken, b.RestorableTo), now)
+	text := "restorable up to " + Moment(max(b.Taken, b.RestorableTo), now)
 	var verified cluster.Millis
 	for _, b := range s.Backups {
 		if b.Damage == "" {

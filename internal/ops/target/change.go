@@ -41,14 +41,14 @@ func Changes(before, after *Observation) []Change {
 		n := &after.Nodes[i]
 		switch was := before.Node(n.Name); {
 		case was == nil:
-			add(NodeChanged, "node %s is new: %s", n.Name, n.State())
+			add(NodeChanged, "node %s added: %s", n.Name, n.State())
 		case was.State() != n.State():
 			add(NodeChanged, "node %s is %s, was %s", n.Name, n.State(), was.State())
 		}
 	}
 	for i := range before.Nodes {
 		if after.Node(before.Nodes[i].Name) == nil {
-			add(NodeChanged, "node %s is gone", before.Nodes[i].Name)
+			add(NodeChanged, "node %s removed", before.Nodes[i].Name)
 		}
 	}
 	states(before, after, add)
@@ -60,14 +60,14 @@ func Changes(before, after *Observation) []Change {
 	for i := range partitions {
 		switch now := &partitions[i]; {
 		case was[now.ID] == nil && len(was) > 0:
-			add(PartitionMade, "Partition %d is new: it has slots %d to %d, which were another one's", now.ID, now.Slots.First, now.Slots.End-1)
+			add(PartitionMade, "Created partition %d by a split, with slots %d to %d", now.ID, now.Slots.First, now.Slots.End-1)
 		case was[now.ID] != nil && len(was[now.ID].Copies) > 0 && len(now.Copies) > 0:
 			out = append(out, copies(was[now.ID], now)...)
 		}
 	}
 	for _, now := range partitions {
 		if old := was[now.ID]; old != nil && now.Leader != nil && old.Leader != nil && now.Leader.Name != old.Leader.Name {
-			add(LeaderChanged, "partition %d is led by %s, was by %s", now.ID, now.Leader.Name, old.Leader.Name)
+			add(LeaderChanged, "leader of partition %d is %s, was %s", now.ID, now.Leader.Name, old.Leader.Name)
 		}
 	}
 	return out
@@ -81,13 +81,13 @@ func states(before, after *Observation, add func(kind ChangeKind, format string,
 		}
 	}
 	if len(after.Blocked) == 0 && len(before.Blocked) > 0 {
-		add(ClusterState, "nothing is blocked any more")
+		add(ClusterState, "no longer blocked")
 	}
 	if before.Ready() != after.Ready() {
 		if after.Ready() {
-			add(ClusterState, "all is as wanted")
+			add(ClusterState, "the cluster is in its desired state")
 		} else {
-			add(ClusterState, "not all is as wanted")
+			add(ClusterState, "the cluster is not in its desired state")
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 // ErrNotNow means that a wish has to wait: nothing was changed, and the same wish may
 // be granted a little later.
-var ErrNotNow = errors.New("not now")
+var ErrNotNow = errors.New("not possible right now")
 
 // Keeper is a Target whose nodes get volumes and machines from somebody else, who also
 // takes them back: a KVCluster. Its changing methods return when the wish is recorded.

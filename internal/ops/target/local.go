@@ -140,9 +140,9 @@ func (l *Local) known(node string, port Port) (string, error) {
 	addresses, ok := l.addresses[node]
 	switch {
 	case !ok:
-		return "", fmt.Errorf("there is no node %s", node)
+		return "", fmt.Errorf("node %s not found", node)
 	case addresses[port] == "":
-		return "", fmt.Errorf("node %s does not say where its %s port is", node, port)
+		return "", fmt.Errorf("node %s does not report the address of its %s port", node, port)
 	}
 	return addresses[port], nil
 }

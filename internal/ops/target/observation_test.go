@@ -93,17 +93,17 @@ func TestWhatIsLackingIsSaidWithItsPlace(t *testing.T) {
 		want   string
 	}{
 		"nothing":              {func(*target.Observation) {}, "", ""},
-		"a node":               {func(o *target.Observation) { targettest.Down(o, "n3"); targettest.Lead(o) }, "", "8 partitions are not whole: the copy on n3 is missing, since that node is down: dial tcp n3:7000: connect: connection refused"},
+		"a node":               {func(o *target.Observation) { targettest.Down(o, "n3"); targettest.Lead(o) }, "", "8 partitions are degraded: the replica on n3 is missing because that node is down: dial tcp n3:7000: connect: connection refused"},
 		"the node that may go": {func(o *target.Observation) { targettest.Down(o, "n3"); targettest.Lead(o) }, "n3", ""},
-		"a copy is damaged":    {func(o *target.Observation) { targettest.Replica(o, "n2", 5).State = cluster.ReplicaRefused }, "n3", "1 partition is not whole: the copy on n2 is damaged"},
-		"an election runs":     {unled, "", "1 partition is not whole: nobody leads"},
+		"a copy is damaged":    {func(o *target.Observation) { targettest.Replica(o, "n2", 5).State = cluster.ReplicaRefused }, "n3", "1 partition is degraded: the replica on n2 is damaged"},
+		"an election runs":     {unled, "", "1 partition is degraded: no leader"},
 		"a node fell behind": {func(o *target.Observation) {
 			for _, n := range o.Nodes {
 				if r := targettest.Replica(o, n.Name, 5); r.Role == cluster.RoleLeader {
 					r.LastIndex, r.Progress[0].Match, r.Progress[1].Match = 9000, 9000, 9000
 				}
 			}
-		}, "", " is behind"},
+		}, "", " is lagging"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := targettest.Observe(3, 8, 3)

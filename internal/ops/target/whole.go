@@ -26,12 +26,12 @@ func (o *Observation) Lacking(except string) string {
 	// What most partitions suffer from explains the most.
 	worst := slices.MaxFunc(slices.Sorted(maps.Keys(lacks)), func(a, b string) int { return cmp.Compare(lacks[a], lacks[b]) })
 	if lacks[worst] == 1 {
-		return "1 partition is not whole: " + worst
+		return "1 partition is degraded: " + worst
 	}
-	return fmt.Sprintf("%d partitions are not whole: %s", lacks[worst], worst)
+	return fmt.Sprintf("%d partitions are degraded: %s", lacks[worst], worst)
 }
 
-const nobodyLeads = "nobody leads"
+const nobodyLeads = "no leader"
 
 // lack is the first thing that is wrong with a partition: nobodyLeads only if nothing
 // else is.
@@ -41,13 +41,13 @@ func (o *Observation) lack(p *Partition, except string) string {
 		switch {
 		case c.Node == except:
 		case c.Learner || c.Catching:
-			return "the copy on " + c.Node + " is still being made"
+			return "the replica on " + c.Node + " is still catching up"
 		case !c.Answers:
-			return "the copy on " + c.Node + " is missing, since " + o.absence(c.Node)
+			return "the replica on " + c.Node + " is missing because " + o.absence(c.Node)
 		case c.Refused != "":
-			return "the copy on " + c.Node + " is damaged"
+			return "the replica on " + c.Node + " is damaged"
 		case c.Behind > coordinator.DefaultCatchUpLag:
-			return "the copy on " + c.Node + " is behind"
+			return "the replica on " + c.Node + " is lagging"
 		}
 		if !c.Learner {
 			voters++
@@ -55,7 +55,7 @@ func (o *Observation) lack(p *Partition, except string) string {
 	}
 	switch wanted := o.ReplicationFactor(); {
 	case voters < wanted:
-		return fmt.Sprintf("there are %d copies and not %d", voters, wanted)
+		return fmt.Sprintf("only %d of %d replicas exist", voters, wanted)
 	case p.Leader == nil:
 		return nobodyLeads
 	}
@@ -66,7 +66,7 @@ func (o *Observation) lack(p *Partition, except string) string {
 func (o *Observation) absence(node string) string {
 	switch n := o.Node(node); {
 	case n == nil:
-		return "that node is gone"
+		return "that node no longer exists"
 	case n.Up():
 		return "that node does not have it yet"
 	case n.Err != nil:

@@ -43,7 +43,7 @@ func (b *backups) StartBackup(ctx context.Context, r cluster.StartBackup) (*clus
 	err := b.cluster.client.Create(ctx, wish)
 	switch {
 	case apierrors.IsAlreadyExists(err):
-		return nil, fmt.Errorf("%w: there is a backup %s already, or it is being made (KVBackup %s): choose another name", target.ErrRefused, name, wish.Name)
+		return nil, fmt.Errorf("%w: backup %s already exists or is in progress (KVBackup %s): choose another name", target.ErrRefused, name, wish.Name)
 	case apierrors.IsInvalid(err), apierrors.IsForbidden(err), meta.IsNoMatchError(err):
 		return nil, fmt.Errorf("%w: %w", target.ErrRefused, err)
 	case err != nil:
@@ -65,7 +65,7 @@ func (b *backups) StartBackup(ctx context.Context, r cluster.StartBackup) (*clus
 		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("the operator has not begun it yet: KVBackup %s stays, and it is made when the operator is back", wish.Name)
+			return nil, fmt.Errorf("the operator has not started the backup yet: KVBackup %s is kept and will run when the operator is available", wish.Name)
 		case <-time.After(b.pause):
 		}
 	}
@@ -104,7 +104,7 @@ func (b *backups) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("the operator has not deleted it yet, and does when it can: KVBackup %s says what it waits for", one.Name)
+			return fmt.Errorf("the operator has not deleted the backup yet, and will keep trying: see the status of KVBackup %s", one.Name)
 		case <-time.After(b.pause):
 		}
 	}
@@ -120,7 +120,7 @@ func (b *backups) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (*clu
 		}
 		newest := target.Newest(s)
 		if newest == nil {
-			return nil, &cluster.BackupProblem{Reason: cluster.BackupNotFound, Message: "there is no whole backup yet"}
+			return nil, &cluster.BackupProblem{Reason: cluster.BackupNotFound, Message: "there is no complete backup yet"}
 		}
 		name = newest.Name
 	}
@@ -146,7 +146,7 @@ func (b *backups) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (*clu
 		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("the operator has not begun to read backup %s back, and does when it can", name)
+			return nil, fmt.Errorf("the operator has not started verifying backup %s yet, and will do so when it can", name)
 		case <-time.After(b.pause):
 		}
 	}
@@ -167,5 +167,5 @@ func (b *backups) object(ctx context.Context, name string) (*v1alpha1.KVBackup, 
 			return one, nil
 		}
 	}
-	return nil, &cluster.BackupProblem{Reason: cluster.BackupNotFound, Message: fmt.Sprintf("there is no KVBackup of backup %s: the operator makes one when it has seen it", name)}
+	return nil, &cluster.BackupProblem{Reason: cluster.BackupNotFound, Message: fmt.Sprintf("backup %s has no KVBackup: the operator creates one when it discovers the backup", name)}
 }

@@ -80,7 +80,7 @@ func TestBackupsAreMadeByWhoMayMakeKVBackups(t *testing.T) {
 	require.Equal(t, "an object is missing", s.Backups[0].Damage)
 
 	require.NoError(t, b.DeleteBackup(t.Context(), cluster.NamedBackup{Name: "Before_Release"}))
-	require.ErrorContains(t, b.DeleteBackup(t.Context(), cluster.NamedBackup{Name: "Before_Release"}), "there is no KVBackup of backup Before_Release")
+	require.ErrorContains(t, b.DeleteBackup(t.Context(), cluster.NamedBackup{Name: "Before_Release"}), "backup Before_Release has no KVBackup")
 }
 
 func TestWhatTheOperatorRefusesIsSaidAndForgotten(t *testing.T) {

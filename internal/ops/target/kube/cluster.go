@@ -57,7 +57,7 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 	loader := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, &clientcmd.ConfigOverrides{CurrentContext: o.Context})
 	config, err := loader.ClientConfig()
 	if clientcmd.IsEmptyConfig(err) {
-		return nil, unreachable("Kubernetes is not configured: set KUBECONFIG or give --kubeconfig, as for kubectl")
+		return nil, unreachable("Kubernetes is not configured: set KUBECONFIG or pass --kubeconfig, as for kubectl")
 	}
 	if err != nil {
 		return nil, unreachable("Kubernetes is not configured: %w", err)
@@ -71,7 +71,7 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 	config.QPS, config.Burst = 100, 200
 	c, err := client.New(config, client.Options{Scheme: scheme()})
 	if err != nil {
-		return nil, unreachable("talk to the API server: %w", err)
+		return nil, unreachable("connect to the API server: %w", err)
 	}
 	return New(ctx, c, PodForwarder(config), o.Namespace, o.Name)
 }
@@ -102,7 +102,7 @@ func New(ctx context.Context, c client.Client, f Forwarder, namespace, name stri
 	}
 	switch len(all.Items) {
 	case 0:
-		return nil, unreachable("there is no KVCluster in namespace %s: choose another with --namespace", namespace)
+		return nil, unreachable("no KVCluster found in namespace %s: choose another namespace with --namespace", namespace)
 	case 1:
 		k.key.Name = all.Items[0].Name
 		return k, nil
@@ -135,7 +135,7 @@ func (k *Cluster) get(ctx context.Context) (*v1alpha1.KVCluster, error) {
 	kvc := &v1alpha1.KVCluster{}
 	err := k.client.Get(ctx, k.key, kvc)
 	if apierrors.IsNotFound(err) {
-		return nil, unreachable("there is no KVCluster %s in namespace %s", k.key.Name, k.key.Namespace)
+		return nil, unreachable("KVCluster %s not found in namespace %s", k.key.Name, k.key.Namespace)
 	}
 	if err != nil {
 		return nil, unreachable("read %s: %w", k, err)

@@ -159,10 +159,10 @@ func TestWhatKubernetesKnowsOfAPodIsSaid(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, o.Settled, "there are fewer nodes than wanted")
 	require.Len(t, o.Nodes, 5)
-	require.Equal(t, "its container does not run: CrashLoopBackOff", o.Nodes[1].Problem())
+	require.Equal(t, "its container is not running: CrashLoopBackOff", o.Nodes[1].Problem())
 	require.Equal(t, "Error, exit code 2", o.Nodes[1].LastExit)
 	require.Equal(t, "its pod is Pending: Unschedulable: 0/3 nodes are available", o.Nodes[3].Problem())
-	require.Equal(t, "there is no pod demo-4", o.Nodes[4].Problem())
+	require.Equal(t, "pod demo-4 does not exist", o.Nodes[4].Problem())
 	require.True(t, o.Nodes[2].Up())
 }
 
@@ -182,7 +182,7 @@ func TestWhatTheOperatorWaitsForIsSaid(t *testing.T) {
 	require.Equal(t, "2 nodes joined", o.Notes[0])
 	require.Equal(t, 5, o.Progress.MovesTotal)
 	require.InDelta(t, time.Minute.Seconds(), o.Progress.ETA.Seconds(), 10)
-	require.Contains(t, o.Stale, "the operator has not looked at the spec")
+	require.Contains(t, o.Stale, "the operator has not reconciled the spec")
 }
 
 func TestWishesChangeTheSpec(t *testing.T) {
@@ -236,9 +236,9 @@ func TestAClusterThatIsNotThereIsAClearError(t *testing.T) {
 	k, c, _ := open(t, seen, "none")
 	_, err := k.Observe(t.Context())
 	require.ErrorIs(t, err, target.ErrUnreachable)
-	require.ErrorContains(t, err, "there is no KVCluster none in namespace shop")
+	require.ErrorContains(t, err, "KVCluster none not found in namespace shop")
 	_, err = New(t.Context(), c, nil, "shop", "")
-	require.ErrorContains(t, err, "there is no KVCluster in namespace shop")
+	require.ErrorContains(t, err, "no KVCluster found in namespace shop")
 	for i := range 2 {
 		require.NoError(t, c.Create(t.Context(), &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: fmt.Sprintf("c%d", i)}}))
 	}
@@ -253,5 +253,5 @@ func TestWithoutAKubeconfigItSaysWhatToSet(t *testing.T) {
 	t.Setenv("KUBERNETES_SERVICE_HOST", "")
 	_, err := Open(t.Context(), Options{})
 	require.ErrorIs(t, err, target.ErrUnreachable)
-	require.EqualError(t, err, "Kubernetes is not configured: set KUBECONFIG or give --kubeconfig, as for kubectl")
+	require.EqualError(t, err, "Kubernetes is not configured: set KUBECONFIG or pass --kubeconfig, as for kubectl")
 }

@@ -29,7 +29,7 @@ func (k *Cluster) ReplaceVolume(ctx context.Context, node string) error {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: k.key.Namespace, Name: node}}
 	err := k.merge(ctx, pod, map[string]any{"metadata": map[string]any{"annotations": map[string]string{annotationReplaceVolume: "true"}}})
 	if apierrors.IsNotFound(err) {
-		return fmt.Errorf("%w: there is no pod %s right now: try again when Kubernetes has made it", target.ErrRefused, node)
+		return fmt.Errorf("%w: pod %s does not exist right now: try again after Kubernetes has created it", target.ErrRefused, node)
 	}
 	return err
 }
@@ -40,7 +40,7 @@ func (k *Cluster) SetStopped(ctx context.Context, stopped bool) error {
 	err := k.merge(ctx, kvc, map[string]any{"spec": map[string]any{"stopped": stopped}})
 	if err == nil && kvc.Spec.Stopped != stopped {
 		// The API server drops fields that its definition does not have.
-		err = fmt.Errorf("%w: the definition of KVCluster in this Kubernetes cluster is older than spec.stopped: bring it up to date, and the operator", target.ErrRefused)
+		err = fmt.Errorf("%w: the installed KVCluster CRD does not support spec.stopped: upgrade the CRD and the operator", target.ErrRefused)
 	}
 	return err
 }
@@ -62,7 +62,7 @@ func (k *Cluster) merge(ctx context.Context, o client.Object, change map[string]
 func (k *Cluster) CloseMachine(ctx context.Context, machine string) error {
 	var all corev1.NodeList
 	if err := k.client.List(ctx, &all); err != nil {
-		return fmt.Errorf("%w: list the machines: %w", target.ErrRefused, err)
+		return fmt.Errorf("%w: list Kubernetes nodes: %w", target.ErrRefused, err)
 	}
 	var names, others []string
 	for i := range all.Items {
@@ -74,9 +74,9 @@ func (k *Cluster) CloseMachine(ctx context.Context, machine string) error {
 	}
 	switch {
 	case !slices.Contains(names, machine):
-		return fmt.Errorf("%w: there is no machine %s: there are %s", target.ErrRefused, machine, strings.Join(names, ", "))
+		return fmt.Errorf("%w: Kubernetes node %s not found; the nodes are %s", target.ErrRefused, machine, strings.Join(names, ", "))
 	case len(others) == 0:
-		return fmt.Errorf("%w: no other machine takes pods now: uncordon or add one first", target.ErrRefused)
+		return fmt.Errorf("%w: no other Kubernetes node is schedulable: uncordon or add one first", target.ErrRefused)
 	}
 	return k.merge(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: machine}}, map[string]any{"spec": map[string]any{"unschedulable": true}})
 }

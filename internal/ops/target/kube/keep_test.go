@@ -54,16 +54,16 @@ func TestNobodyWaitsForAnOperatorThatIsAwayWithoutBeingTold(t *testing.T) {
 	}{
 		"it works":             {objects: []client.Object{lease(now), manager(2)}},
 		"it may not be seen":   {objects: []client.Object{lease(now.Add(-time.Hour)), manager(2)}, denied: true},
-		"it is away":           {objects: []client.Object{lease(now.Add(-150 * time.Second)), manager(2)}, stale: "the operator has not answered for 2 minutes", remedy: "look at deployment ringkv in namespace ringkv-system"},
-		"it is scaled to 0":    {objects: []client.Object{lease(now.Add(-time.Hour)), manager(0)}, stale: "has not answered for 60 minutes", remedy: "kubectl -n ringkv-system scale deployment/ringkv --replicas=2"},
-		"its place is unknown": {objects: []client.Object{lease(now.Add(-time.Hour))}, stale: "has not answered for", remedy: "its deployment in namespace ringkv-system"},
-		"it looks elsewhere":   {objects: []client.Object{lease(now), manager(2, "--leader-elect", "--namespaces=a,b")}, stale: "the operator does not look after namespace shop", remedy: "helm value namespaces"},
+		"it is away":           {objects: []client.Object{lease(now.Add(-150 * time.Second)), manager(2)}, stale: "the operator has not responded for 2 minutes", remedy: "check deployment ringkv in namespace ringkv-system"},
+		"it is scaled to 0":    {objects: []client.Object{lease(now.Add(-time.Hour)), manager(0)}, stale: "has not responded for 60 minutes", remedy: "kubectl -n ringkv-system scale deployment/ringkv --replicas=2"},
+		"its place is unknown": {objects: []client.Object{lease(now.Add(-time.Hour))}, stale: "has not responded for", remedy: "its deployment in namespace ringkv-system"},
+		"it looks elsewhere":   {objects: []client.Object{lease(now), manager(2, "--leader-elect", "--namespaces=a,b")}, stale: "the operator does not watch namespace shop", remedy: "Helm value namespaces"},
 		"another one looks here": {objects: []client.Object{
 			lease(now), manager(2, "--namespaces=a,b"), elsewhere(lease(now.Add(-time.Second))), elsewhere(manager(2, "--namespaces=shop")),
 		}},
 		"it looks here":    {objects: []client.Object{lease(now), manager(2, "--namespaces=a,shop")}},
-		"it does not look": {objects: []client.Object{lease(now), manager(2)}, changed: true, stale: "the operator has not looked at the spec since it was changed 60 minutes ago", remedy: "see in the log of deployment ringkv"},
-		"nothing is known": {changed: true, denied: true, stale: "has not looked at the spec", remedy: "kubectl get pods -A"},
+		"it does not look": {objects: []client.Object{lease(now), manager(2)}, changed: true, stale: "the operator has not reconciled the spec since it was changed 60 minutes ago", remedy: "check the log of deployment ringkv"},
+		"nothing is known": {changed: true, denied: true, stale: "has not reconciled the spec", remedy: "kubectl get pods -A"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kvc, _ := demo(targettest.Observe(3, 16, 3))
@@ -157,9 +157,9 @@ func TestAPodThatWaitsForItsVolumeSaysForWhich(t *testing.T) {
 	}
 	o, err := k.Observe(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, "its volume claim data-demo-3 waits: there is no storage class gold", o.Nodes[3].Problem())
-	require.Contains(t, o.Nodes[4].Problem(), "its volume claim data-demo-4 waits for a volume of storage class slow: its pod is Pending")
-	require.Equal(t, "its volume (claim data-demo-5) is on machine w2, which takes no pods (cordoned)", o.Nodes[5].Problem())
+	require.Equal(t, "its volume claim data-demo-3 is pending: storage class gold does not exist", o.Nodes[3].Problem())
+	require.Contains(t, o.Nodes[4].Problem(), "its volume claim data-demo-4 is waiting for a volume of storage class slow: its pod is Pending")
+	require.Equal(t, "its volume (claim data-demo-5) is on machine w2, which is cordoned", o.Nodes[5].Problem())
 	require.Equal(t, &target.Volume{Claim: "data-demo-5", Class: "slow", Machine: "w2", Closed: true}, o.Nodes[5].Volume)
 }
 
@@ -182,12 +182,12 @@ func TestKeepingAClusterChangesWhatTheOperatorReads(t *testing.T) {
 	require.Equal(t, map[string]string{"ringkv.dev/replace-volume": "true"}, now.Annotations)
 	require.ErrorIs(t, k.ReplaceVolume(t.Context(), "demo-7"), target.ErrRefused)
 
-	require.ErrorContains(t, k.CloseMachine(t.Context(), "w9"), "there is no machine w9: there are w1, w2")
+	require.ErrorContains(t, k.CloseMachine(t.Context(), "w9"), "Kubernetes node w9 not found; the nodes are w1, w2")
 	require.NoError(t, k.CloseMachine(t.Context(), "w1"))
 	w1 := &corev1.Node{}
 	require.NoError(t, c.Get(t.Context(), client.ObjectKey{Name: "w1"}, w1))
 	require.True(t, w1.Spec.Unschedulable)
-	require.ErrorContains(t, k.CloseMachine(t.Context(), "w2"), "no other machine takes pods")
+	require.ErrorContains(t, k.CloseMachine(t.Context(), "w2"), "no other Kubernetes node is schedulable")
 
 	all, err := k.Everywhere(t.Context())
 	require.NoError(t, err)

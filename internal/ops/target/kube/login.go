@@ -42,7 +42,7 @@ func (k *Cluster) Login(ctx context.Context) (respclient.Login, error) {
 		return respclient.Login{}, nil
 	}
 	if err != nil {
-		return respclient.Login{}, fmt.Errorf("read the password of %s (--user and --password-file give another): %w", k, err)
+		return respclient.Login{}, fmt.Errorf("read the password of %s (or pass --user and --password-file): %w", k, err)
 	}
 	return respclient.Login{User: string(secret.Data[userKey]), Password: strings.TrimRight(string(secret.Data[passwordKey]), "\r\n")}, nil
 }
@@ -77,7 +77,7 @@ func (k *Cluster) secretOf(ctx context.Context, user string) (string, error) {
 	case apierrors.IsNotFound(err), meta.IsNoMatchError(err), err == nil && u.Spec.Cluster != k.key.Name:
 		return "", nil
 	case err != nil:
-		return "", fmt.Errorf("see whether %s is a KVUser: %w", user, err)
+		return "", fmt.Errorf("check whether %s is a KVUser: %w", user, err)
 	}
 	return cmp.Or(u.Spec.SecretName, objects.UserSecretName(user)), nil
 }
@@ -95,7 +95,7 @@ func (k *Cluster) Rotate(ctx context.Context, user, password string) (string, er
 	data := map[string]any{previousKey: nil}
 	if password != "" {
 		if len(secret.Data[previousKey]) > 0 {
-			return "", fmt.Errorf("%w: Secret %s has a previous password still: end that one first, with --finish", target.ErrRefused, name)
+			return "", fmt.Errorf("%w: Secret %s still contains a previous password: complete that rotation first, with --finish", target.ErrRefused, name)
 		}
 		// As bytes: JSON has them in base64, as Secrets do.
 		data = map[string]any{passwordKey: []byte(password), previousKey: secret.Data[passwordKey]}
@@ -129,11 +129,11 @@ func (k *Cluster) identify(ctx context.Context, kvc *v1alpha1.KVCluster) error {
 	name := objects.ViewerSecretName(k.key.Name)
 	secret, err := k.secret(ctx, name)
 	if err != nil {
-		return fmt.Errorf("its port for looking at it asks for the certificate in Secret %s: %w", name, err)
+		return fmt.Errorf("reading its status requires the viewer certificate in Secret %s: %w", name, err)
 	}
 	i, err := pki.ReadIdentity(secret.Data[corev1.TLSCertKey], secret.Data[corev1.TLSPrivateKeyKey], secret.Data[objects.ClientCAKey])
 	if err != nil {
-		return errors.New("the certificate in Secret " + name + " cannot be used: delete the Secret, and the operator makes another")
+		return errors.New("the certificate in Secret " + name + " cannot be used: delete the Secret, and the operator will recreate it")
 	}
 	k.asker.Show(i, pki.Name{Cluster: k.key.Name, Namespace: k.key.Namespace})
 	k.mu.Lock()

@@ -164,7 +164,7 @@ const stopping = "its pod is stopping"
 // describePod fills in what Kubernetes knows. Err is why the node need not be asked.
 func describePod(n *target.Node, pod *corev1.Pod) {
 	if pod == nil {
-		n.Err = fmt.Errorf("there is no pod %s", n.Name)
+		n.Err = fmt.Errorf("pod %s does not exist", n.Name)
 		return
 	}
 	n.Life, n.Machine = string(pod.UID), pod.Spec.NodeName
@@ -177,7 +177,7 @@ func describePod(n *target.Node, pod *corev1.Pod) {
 			n.LastExit = fmt.Sprintf("%s, exit code %d", end.Reason, end.ExitCode)
 		}
 		if waiting := c.State.Waiting; waiting != nil {
-			n.Err = fmt.Errorf("its container does not run: %s", joined(waiting.Reason, waiting.Message))
+			n.Err = fmt.Errorf("its container is not running: %s", joined(waiting.Reason, waiting.Message))
 			return
 		}
 	}

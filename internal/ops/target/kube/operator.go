@@ -150,19 +150,19 @@ func (op *operator) judge(ctx context.Context, kvc *v1alpha1.KVCluster, o *targe
 	unseen := op.unseen(kvc)
 	switch {
 	case op.lease != nil && op.silent() > 0:
-		o.Stale = fmt.Sprintf("the operator has not answered for %s", words(op.silent()))
-		o.Remedy = "look at " + op.where()
+		o.Stale = fmt.Sprintf("the operator has not responded for %s", words(op.silent()))
+		o.Remedy = "check " + op.where()
 		if op.scaledDown() {
 			o.Remedy = fmt.Sprintf("%s is scaled to 0: kubectl -n %s scale deployment/%[3]s --replicas=2", op.where(), op.deployment.Namespace, op.deployment.Name)
 		}
 	case op.lease != nil && op.leftOutBy(op.deployment):
-		o.Stale = fmt.Sprintf("the operator does not look after namespace %s", kvc.Namespace)
-		o.Remedy = fmt.Sprintf("add it to --namespaces of %s (helm value namespaces)", op.where())
+		o.Stale = fmt.Sprintf("the operator does not watch namespace %s", kvc.Namespace)
+		o.Remedy = fmt.Sprintf("add the namespace to --namespaces of %s (Helm value namespaces)", op.where())
 	case unseen > 0:
-		o.Stale = fmt.Sprintf("the operator has not looked at the spec since it was changed %s ago", words(unseen))
-		o.Remedy = "see whether it runs: kubectl get pods -A -l app.kubernetes.io/name=ringkv,app.kubernetes.io/component=manager"
+		o.Stale = fmt.Sprintf("the operator has not reconciled the spec since it was changed %s ago", words(unseen))
+		o.Remedy = "check that it is running: kubectl get pods -A -l app.kubernetes.io/name=ringkv,app.kubernetes.io/component=manager"
 		if op.lease != nil {
-			o.Remedy = fmt.Sprintf("it runs: see in the log of %s why, and whether it looks after namespace %s", op.where(), kvc.Namespace)
+			o.Remedy = fmt.Sprintf("the operator is running: check the log of %s, and that it watches namespace %s", op.where(), kvc.Namespace)
 		}
 	}
 }

@@ -33,7 +33,7 @@ func (k *Cluster) Manifest(ctx context.Context, r target.Restore) (any, error) {
 		var other v1alpha1.KVCluster
 		err := k.client.Get(ctx, types.NamespacedName{Namespace: k.key.Namespace, Name: r.Like}, &other)
 		if err != nil {
-			return nil, fmt.Errorf("%w: read KVCluster %s/%s, which the new one is to be like: %w", target.ErrRefused, k.key.Namespace, r.Like, err)
+			return nil, fmt.Errorf("%w: read KVCluster %s/%s, given by --like: %w", target.ErrRefused, k.key.Namespace, r.Like, err)
 		}
 		kvc.Spec = other.Spec
 		kvc.Spec.Stopped = false
@@ -67,7 +67,7 @@ func (k *Cluster) Manifest(ctx context.Context, r target.Restore) (any, error) {
 	if r.Storage != "" {
 		size, err := resource.ParseQuantity(r.Storage)
 		if err != nil {
-			return nil, fmt.Errorf("%w: %q is no size of a volume: write 20Gi", target.ErrRefused, r.Storage)
+			return nil, fmt.Errorf("%w: %q is not a valid volume size: use a quantity such as 20Gi", target.ErrRefused, r.Storage)
 		}
 		kvc.Spec.Storage.Size = size
 	}
@@ -79,9 +79,9 @@ func (k *Cluster) Make(ctx context.Context, manifest any) error {
 	err := k.client.Create(ctx, manifest.(client.Object))
 	switch {
 	case apierrors.IsAlreadyExists(err):
-		return fmt.Errorf("%w: there is %s already, and a backup is restored into a new one: choose another name", target.ErrRefused, k)
+		return fmt.Errorf("%w: %s already exists, and a restore creates a new cluster: choose another name", target.ErrRefused, k)
 	case apierrors.IsNotFound(err):
-		return fmt.Errorf("%w: make namespace %s first, and the Secret with the credentials in it: %w", target.ErrRefused, k.key.Namespace, err)
+		return fmt.Errorf("%w: create namespace %s and the credentials Secret in it first: %w", target.ErrRefused, k.key.Namespace, err)
 	case apierrors.IsInvalid(err), apierrors.IsForbidden(err):
 		return fmt.Errorf("%w: %w", target.ErrRefused, err)
 	}

@@ -28,7 +28,7 @@ func (k *Cluster) Volumes(ctx context.Context, o *target.Observation) error {
 	}
 	var machines corev1.NodeList
 	if err := k.client.List(ctx, &machines); err != nil && !apierrors.IsForbidden(err) {
-		return fmt.Errorf("list the machines: %w", err)
+		return fmt.Errorf("list Kubernetes nodes: %w", err)
 	}
 	for i := range claims.Items {
 		claim := &claims.Items[i]
@@ -109,15 +109,15 @@ func (k *Cluster) explainVolumes(ctx context.Context, o *target.Observation) {
 		}
 		switch class := n.Volume.Class; {
 		case n.Volume.Machine != "" && n.Volume.Closed:
-			n.Err = fmt.Errorf("its volume (claim %s) is on machine %s, which takes no pods (cordoned)", n.Volume.Claim, n.Volume.Machine)
+			n.Err = fmt.Errorf("its volume (claim %s) is on machine %s, which is cordoned", n.Volume.Claim, n.Volume.Machine)
 		case n.Volume.Machine != "":
-			n.Err = fmt.Errorf("its volume (claim %s) is on machine %s, and it cannot run there: %w", n.Volume.Claim, n.Volume.Machine, n.Err)
+			n.Err = fmt.Errorf("its volume (claim %s) is on machine %s, where the pod cannot run: %w", n.Volume.Claim, n.Volume.Machine, n.Err)
 		case class == "":
-			n.Err = fmt.Errorf("its volume claim %s waits: it has no storage class, and Kubernetes no default one", n.Volume.Claim)
+			n.Err = fmt.Errorf("its volume claim %s is pending: it has no storage class, and there is no default storage class", n.Volume.Claim)
 		case apierrors.IsNotFound(k.client.Get(ctx, client.ObjectKey{Name: class}, &storagev1.StorageClass{})):
-			n.Err = fmt.Errorf("its volume claim %s waits: there is no storage class %s", n.Volume.Claim, class)
+			n.Err = fmt.Errorf("its volume claim %s is pending: storage class %s does not exist", n.Volume.Claim, class)
 		default:
-			n.Err = fmt.Errorf("its volume claim %s waits for a volume of storage class %s: %w", n.Volume.Claim, class, n.Err)
+			n.Err = fmt.Errorf("its volume claim %s is waiting for a volume of storage class %s: %w", n.Volume.Claim, class, n.Err)
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 // AddNode implements target.Target: spec.nodes, raised by one.
 func (k *Cluster) AddNode(ctx context.Context, n target.NewNode) error {
 	if n.Port != 0 || n.Address != "" || n.Zone != "" {
-		return fmt.Errorf("%w: where a pod of a KVCluster runs and listens is Kubernetes' choice: give addnode the name %s alone", target.ErrRefused, n.Name)
+		return fmt.Errorf("%w: Kubernetes chooses the zone and address of a pod: run addnode with only the name %s", target.ErrRefused, n.Name)
 	}
 	return k.change(ctx, func(kvc *v1alpha1.KVCluster) error {
 		if next := objects.PodName(k.key.Name, int(kvc.Spec.Nodes)); n.Name != next {
@@ -32,10 +32,10 @@ func (k *Cluster) RemoveNode(ctx context.Context, name string) error {
 	return k.change(ctx, func(kvc *v1alpha1.KVCluster) error {
 		last := objects.PodName(k.key.Name, int(kvc.Spec.Nodes)-1)
 		if ordinal, ok := objects.Ordinal(k.key.Name, name); ok && ordinal >= int(kvc.Spec.Nodes) {
-			return fmt.Errorf("%w: %s is not wanted already", target.ErrRefused, name)
+			return fmt.Errorf("%w: %s is already outside spec.nodes", target.ErrRefused, name)
 		}
 		if name != last {
-			return fmt.Errorf("%w: a StatefulSet gives up its last pod first, which is %s; to give %s another volume or machine, use replacevolume or emptymachine", target.ErrRefused, last, name)
+			return fmt.Errorf("%w: a StatefulSet removes its last pod first, which is %s; to move %s to another volume or machine, use replacevolume or emptymachine", target.ErrRefused, last, name)
 		}
 		kvc.Spec.Nodes--
 		return nil
