@@ -2,21 +2,20 @@ package main
 
 const introduction = `# Commands
 
-Every node takes these commands from any Redis client. Replies are those of Redis 7.2, byte for byte, except where the last
-column says otherwise.
+This page lists the Redis commands that ringkv supports. Replies are identical to Redis 7.2 unless the last column notes a difference.
+"Since" is the Redis or Valkey version that introduced the command.
 
-- There are databases 0 to 15. 1 to 15 are whole: all keys of one lie in one partition, as if it were a Redis of its own. Database
-  0 is spread over all nodes. Cluster clients have number 0 only.
-- A reply to a write means that the write is on disk on most copies of the key. Reads see every answered write, unless the
-  connection has sent READONLY.
-- Arguments and values can have up to 64 MiB.
-- Keys may lie in any slots. Commands whose keys depend on each other, and MSET, are atomic wherever these lie; DEL, MGET and
-  others deal with each partition for itself. Cluster clients (port 6380) need the same ` + "`{hash tag}`" + ` in the names of all keys
-  of a command, or the answer is CROSSSLOT, as in Redis Cluster.
-- CLUSTERDOWN: the command was not executed, send it again. UNKNOWNRESULT: it may have been; read before you write again. OOM,
-  DISKFULL: no room for more; reads and deletes go on.
+These rules apply to all commands:
 
-` + "`make generate`" + ` makes this page from the table of commands, and a test compares random commands with a real Redis.`
+- A write is acknowledged once a majority of replicas have it on disk, and reads see every acknowledged write. See
+  [Guarantees](guarantees.md), which also explains which errors are [safe to retry](guarantees.md#errors).
+- On the standard port (6379), a command can use keys from any slots. Most multi-key commands are [atomic](guarantees.md#atomicity)
+  across partitions; DEL, EXISTS and MGET are atomic only within each partition.
+- On the [cluster port](clients.md#cluster-mode) (6380), all keys of a command must be in one slot, and only
+  [database](databases.md) 0 is available.
+- An argument or value can be up to 64 MiB. See [Limits](limits.md).
+
+This page is generated from the server's command table. The test suite compares replies to random commands with a real Redis server.`
 
 // missing are the commands of Redis 7.2 that the table may lack, and why.
 var missing = []struct{ commands, why string }{
