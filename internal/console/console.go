@@ -1,7 +1,7 @@
-// Package console is what people see who open a node's HTTP port in a browser: how the cluster is and what
-// to do about it, its keys, and what is slow.
+// Package console is the web console on a node's HTTP port. It shows cluster health, keys, load, latency,
+// users and backups.
 //
-// Each node serves it and asks the others for what it does not know itself. The pages in static are plain HTML,
+// Every node serves it and collects data from its peers. The pages in static are plain HTML,
 // CSS and JavaScript modules, embedded as they are.
 package console
 

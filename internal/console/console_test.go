@@ -151,18 +151,18 @@ func overview(t *testing.T, h http.Handler) (o Overview) {
 func TestOneSentenceSaysHowTheClusterIs(t *testing.T) {
 	o := overview(t, open(t, &host{m: two()}, &neighbour{}))
 	require.Equal(t, "good", o.Mood)
-	require.Equal(t, "All 2 nodes are up, and every key has its 2 copies.", o.Sentence)
+	require.Equal(t, "All 2 nodes are up, and every partition has 2 replicas.", o.Sentence)
 	require.Equal(t, "n-a", o.Node)
 	require.Equal(t, []int{0, 1}, o.Partitions[0].Copies)
 
 	o = overview(t, open(t, &host{m: two()}, &neighbour{down: errors.New("connection refused")}))
 	require.Equal(t, "bad", o.Mood)
-	require.Equal(t, "Node n-b is down. All keys can still be read and written.", o.Sentence)
+	require.Equal(t, "Node n-b is down. All keys are still available.", o.Sentence)
 	require.Contains(t, o.Findings[0].What, "n-b is down: connection refused")
 
 	o = overview(t, open(t, &host{ready: errors.New("waiting")}, nil))
 	require.Equal(t, "busy", o.Mood)
-	require.Equal(t, "This node waits to be taken into a cluster.", o.Sentence)
+	require.Equal(t, "This node is waiting to join a cluster.", o.Sentence)
 }
 
 func TestOnlyPartitionsThatChangedAreSentAgain(t *testing.T) {

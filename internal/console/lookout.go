@@ -157,7 +157,7 @@ func (l *lookout) everybody(ctx context.Context, nodes []*dialled, query func(*d
 			r := &Report{}
 			err := node.Report(ctx, query(node), r)
 			if errors.Is(err, context.DeadlineExceeded) {
-				err = errors.New("it does not answer")
+				err = errors.New("the request timed out")
 			}
 			handle(i, r, target.Plain(err))
 		})
@@ -245,4 +245,4 @@ func (l *lookout) ask(ctx context.Context) *state {
 	return s
 }
 
-var errNoStatus = errors.New("it says nothing about itself")
+var errNoStatus = errors.New("the node returned no status")

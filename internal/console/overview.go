@@ -127,7 +127,7 @@ func (l *lookout) overview(ctx context.Context, since int64) *Overview {
 	out.Findings = append([]doctor.Finding{}, doctor.Examine(o, l.console.program())...)
 	out.Mood, out.Sentence = say(o, partitions)
 	if out.Mood == "good" && !doctor.Healthy(out.Findings) {
-		out.Mood, out.Sentence = "bad", "The cluster serves, but something needs you."
+		out.Mood, out.Sentence = "bad", "The cluster is available, but needs attention."
 	}
 	return out
 }
@@ -174,24 +174,24 @@ func say(o *target.Observation, partitions []target.Partition) (mood, sentence s
 	}
 	switch {
 	case o.Record == nil:
-		return "busy", "This node waits to be taken into a cluster."
+		return "busy", "This node is waiting to join a cluster."
 	case leaderless > 0 && electing == leaderless:
-		return "bad", fmt.Sprintf("%sCommands for %.0f%% of the keys wait for a new leader, mostly for a second.", away, 100*float64(leaderless)/float64(len(partitions)))
+		return "bad", fmt.Sprintf("%sFailover is in progress for %.0f%% of partitions. It usually takes about a second.", away, 100*float64(leaderless)/float64(len(partitions)))
 	case leaderless == len(partitions):
-		return "bad", away + "No key can be read or written."
+		return "bad", away + "All partitions are unavailable."
 	case leaderless > 0:
-		return "bad", fmt.Sprintf("%s%.0f%% of the keys cannot be read or written.", away, 100*float64(leaderless)/float64(len(partitions)))
+		return "bad", fmt.Sprintf("%s%.0f%% of partitions are unavailable.", away, 100*float64(leaderless)/float64(len(partitions)))
 	case away != "":
-		return "bad", away + "All keys can still be read and written."
+		return "bad", away + "All keys are still available."
 	}
 	if lacking := o.Lacking(""); lacking != "" {
-		return "busy", "All keys can be read and written. Copies are on their way: " + lacking + "."
+		return "busy", "All keys are available, but replication is incomplete. " + lacking + "."
 	}
 	nodes := "All " + units.Count(len(o.Nodes)) + " nodes are up"
 	if len(o.Nodes) == 1 {
 		nodes = "The node is up"
 	}
-	return "good", nodes + ", and every key has its " + units.Plural(o.ReplicationFactor(), "copy") + "."
+	return "good", nodes + ", and every partition has " + units.Plural(o.ReplicationFactor(), "replica") + "."
 }
 
 // writeRates returns the writes a second of each partition, as its leaders counted them between two looks.

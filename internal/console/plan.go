@@ -46,7 +46,7 @@ func (c *Console) plan(w http.ResponseWriter, r *http.Request) {
 	nodes, ok := number("nodes", mostNodes)
 	copies, ok2 := number("copies", 7)
 	if !ok || !ok2 {
-		http.Error(w, fmt.Sprintf("nodes must be from 1 to %d, and copies from 1 to 7", mostNodes), http.StatusBadRequest)
+		http.Error(w, fmt.Sprintf("the node count must be from 1 to %d, and the replication factor from 1 to 7", mostNodes), http.StatusBadRequest)
 		return
 	}
 	o := c.look.now(r.Context()).observation

@@ -69,7 +69,7 @@ func TestPeopleLookAfterAClusterInABrowser(t *testing.T) {
 	require.NoError(t, client.Do(t.Context(), "ACL", "SETUSER", user, "+info").Err())
 
 	b.open("#/data?prefix=console:", 360, "dark")
-	b.click(".keys button")
+	b.click(".keys .leaf")
 	b.await(budget, `document.querySelector("textarea")`)
 	require.Equal(t, markup, do[string](b, `document.querySelector("textarea").value`))
 	require.Equal(t, key, do[string](b, `document.querySelector(".key").textContent`))
@@ -79,7 +79,7 @@ func TestPeopleLookAfterAClusterInABrowser(t *testing.T) {
 	require.NoError(t, client.Set(t.Context(), key, "theirs", 0).Err())
 	b.enter("textarea", "mine")
 	b.click(".editor button.main")
-	b.await(budget, `document.querySelector(".detail .problem")?.textContent.includes("Somebody changed this key")`)
+	b.await(budget, `document.querySelector(".detail .problem")?.textContent.includes("another client modified this key")`)
 	require.Equal(t, "theirs", client.Get(t.Context(), key).Val())
 	require.Equal(t, "mine", do[string](b, `document.querySelector("textarea").value`), "what was typed stays")
 	b.click(".detail .problem button")
@@ -106,7 +106,7 @@ func TestPeopleLookAfterAClusterInABrowser(t *testing.T) {
 		{"heat", `document.querySelector(".heat .leader")`},
 		{"plan", `document.querySelectorAll(".rings .copy").length === 6`}, {"latency", `document.querySelector("tbody th")`},
 		{"users", `document.querySelector("tbody")?.textContent.includes("` + user + `")`},
-		{"backups", `document.querySelector("h2")?.textContent.includes("no place for them")`}, {"", well},
+		{"backups", `document.querySelector("h2")?.textContent.includes("not configured")`}, {"", well},
 	} {
 		b.open("#/"+page.name, 360, "light")
 		b.await(budget, page.ready)
@@ -132,7 +132,7 @@ func TestPeopleLookAfterAClusterInABrowser(t *testing.T) {
 	b.await(budget, `!document.querySelector("tbody").textContent.includes("shop")`)
 	require.ErrorIs(t, client.Do(t.Context(), "ACL", "GETUSER", "shop").Err(), redis.Nil)
 	b.open("#/data", 360, "light")
-	b.click("form button")
+	b.click("#new-key")
 	b.enter("#name", "console/new")
 	do[any](b, `document.querySelector("#type").value = "hash"; document.querySelector("#type").dispatchEvent(new Event("change"))`)
 	b.enter(".detail input[name=name]", "colour")
@@ -146,13 +146,15 @@ func TestPeopleLookAfterAClusterInABrowser(t *testing.T) {
 	b.await(budget, `document.querySelector(".facts")?.textContent.includes("expires in 2 h")`)
 	require.Positive(t, client.TTL(t.Context(), "console/new").Val())
 	b.open("#/data?prefix=console/raw", 1200, "light")
-	b.click(".keys button")
+	b.click(".keys .leaf")
 	b.click(".elements button")
-	b.await(budget, `document.querySelector(".detail").textContent.includes("not there any more")`)
+	b.await(budget, `document.querySelector(".detail").textContent.includes("does not exist")`)
 	require.Zero(t, client.Exists(t.Context(), "console/raw").Val(), "its only element is deleted")
 	b.open("#/data?prefix=..", 1200, "light")
-	b.click(".keys button")
+	b.click(".keys .leaf")
 	b.await(budget, `document.querySelector("textarea")?.value === "dots"`)
+
+	browseKeys(t, b, string(axe), server.RESP, user)
 
 	b.open("#/", 1200, "light")
 	b.await(budget, well)
@@ -167,8 +169,9 @@ func TestPeopleLookAfterAClusterInABrowser(t *testing.T) {
 // draw makes the pictures of the docs, when the cluster was busy for some minutes, instead of the test.
 func draw(t *testing.T, folder, address, console string) {
 	t.Helper()
+	b := openBrowser(t, console) // first, so that the screenshot follows the load without a gap
 	for _, rate := range []float64{900, 1400, 2000, 1700, 1200} {
-		l, err := load.New(load.Options{Addresses: []string{address}, Keys: 10_000, Rate: rate, ReadFraction: 0.8, ValueBytes: 400})
+		l, err := load.New(load.Options{Addresses: plain.addresses(), Keys: 1000, Rate: rate, ReadFraction: 0.8, ValueBytes: 400})
 		require.NoError(t, err)
 		require.NoError(t, l.Fill(t.Context()))
 		some, end := context.WithTimeout(t.Context(), 30*time.Second)
@@ -176,15 +179,19 @@ func draw(t *testing.T, folder, address, console string) {
 		end()
 		defer func() { require.NoError(t, l.Clean(t.Context())) }()
 	}
-	b := openBrowser(t, console)
+	save := func(name string) {
+		picture, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(filepath.Join(folder, name+".png"), picture, 0o644))
+	}
 	for _, p := range []struct {
 		name, page, scheme string
 		width              int64
 	}{{"overview", "#/", "light", 1100}, {"dark", "#/", "dark", 1100}, {"phone", "#/", "dark", 360}, {"plan", "#/plan?nodes=5", "light", 1100}, {"heat", "#/heat", "light", 1100}} {
 		b.open(p.page, p.width, p.scheme)
 		b.await(budget, `document.querySelector("table tbody th")`)
-		picture, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
-		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(filepath.Join(folder, p.name+".png"), picture, 0o644))
+		save(p.name)
 	}
+	showSampleKeys(t, b, address)
+	save("data")
 }

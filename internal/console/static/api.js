@@ -1,10 +1,10 @@
-// What the page asks its node. A cookie that scripts cannot read says who asks.
+// Requests to the node. An HttpOnly session cookie identifies the user.
 
 const root = "/console/api/";
 
-/** An answer that is an error. */
+/** An error response. */
 export class Refused extends Error {
-  /** @param {number} status @param {string} message @param {string} [etag] of what is there now */
+  /** @param {number} status @param {string} message @param {string} [etag] the key's current version */
   constructor(status, message, etag) {
     super(message);
     this.status = status;
@@ -12,11 +12,11 @@ export class Refused extends Error {
   }
 }
 
-/** What the page does when somebody has to log in, and when he has. */
+/** Callbacks for when a login is required and when it has succeeded. */
 export const login = { needed: () => {}, done: () => {} };
 
 /**
- * @param {string} path below the console's API, such as "v1/keys"
+ * @param {string} path relative to the console's API, such as "v1/keys"
  * @param {RequestInit} [options]
  */
 export async function ask(path, options = {}) {
@@ -25,25 +25,25 @@ export async function ask(path, options = {}) {
     response = await fetch(root + path, { credentials: "same-origin", ...options });
   } catch (error) {
     if (options.signal?.aborted) throw error;
-    throw new Refused(0, "This node does not answer. It may be down: try again, or open another one.");
+    throw new Refused(0, "Cannot reach this node. Try again, or open the console on another node.");
   }
   if (response.ok) return response;
   const text = await response.text();
   let message = text.trim(), etag;
   try {
     ({ message, etag } = JSON.parse(text));
-  } catch { /* it is a line of text */ }
+  } catch { /* the error is plain text */ }
   const [, user, right] = response.status === 403 && message?.match(/^User (.*) has no permissions to run the '(.*)' command$/) || [];
-  if (right) message = `${user} may not do this. Whoever looks after the users can allow it with the rule +${right}.`;
+  if (right) message = `Permission denied for user ${user}. An administrator can grant access with the rule +${right}.`;
   if (response.status === 401 && path !== "session") login.needed();
-  throw new Refused(response.status, message || `The node answers with status ${response.status}.`, etag);
+  throw new Refused(response.status, message || `The node returned HTTP status ${response.status}.`, etag);
 }
 
 /** @param {string} path @param {AbortSignal} [signal] @returns {Promise<any>} */
 export const json = async (path, signal) => (await ask(path, { signal })).json();
 
 /**
- * Sends a change, and returns the answer.
+ * Sends a JSON request and returns the parsed response.
  * @param {string} method
  * @param {string} path
  * @param {object} [body]
@@ -54,7 +54,7 @@ export const send = async (method, path, body, headers) =>
   (await ask(path, { method, headers: { "Content-Type": "application/json", ...headers }, body: body && JSON.stringify(body) })).json();
 
 /**
- * The answer of a list: a JSON object a line.
+ * Fetches a response that has one JSON object per line.
  * @param {string} path
  * @param {AbortSignal} [signal]
  * @returns {Promise<import("./types.js").Listed[]>}
@@ -68,10 +68,16 @@ export async function lines(path, signal) {
 export const fromBase64 = (base64) => Uint8Array.from(atob(base64), (c) => c.charCodeAt(0));
 
 /**
- * Bytes as a part of a path. What is text may stay readable.
+ * Percent-encodes bytes for a URL.
  * @param {Uint8Array} key
  */
 export const inPath = (key) => Array.from(key, (b) => {
   const c = String.fromCharCode(b);
   return /[A-Za-z0-9_~:-]/.test(c) ? c : "%" + b.toString(16).padStart(2, "0");
 }).join("");
+
+/** Builds a query string, omitting empty values and database 0. @param {Record<string, string | Uint8Array>} parameters */
+export function queryOf(parameters) {
+  const given = Object.entries(parameters).filter(([name, value]) => value !== "" && !(name === "db" && value === "0"));
+  return given.length > 0 ? `?${given.map(([name, value]) => `${name}=${typeof value === "string" ? encodeURIComponent(value) : inPath(value)}`).join("&")}` : "";
+}

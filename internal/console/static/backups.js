@@ -1,4 +1,4 @@
-// Which backups there are, up to when the cluster can be restored, a button that makes one, and commands for the rest.
+// The Backups page: status, the list of backups, and commands to restore, verify and delete them.
 
 import { json, send } from "./api.js";
 import { command, copyButton, h, operands } from "./dom.js";
@@ -9,15 +9,15 @@ import { keep, table } from "./live.js";
 
 /** @type {import("./main.js").Page} */
 export function backupsPage(into, signal) {
-  const state = h("p", { class: "hint", role: "status" }, "Looking at the place of the backups …"), about = h("section", { class: "card" }, state), body = h("tbody");
-  const list = h("section", { class: "card", hidden: true }, h("h2", {}, "Backups"), table("Backups", ["Name", "Taken", "Keys", "Size", "Read back", "Restorable to", "Commands to copy"], body, "cards"));
+  const state = h("p", { class: "hint", role: "status" }, "Loading backups…"), about = h("section", { class: "card" }, state), body = h("tbody");
+  const list = h("section", { class: "card", hidden: true }, h("h2", {}, "Backups"), table("Backups", ["Name", "Created", "Keys", "Size", "Verified", "Restorable to", "Copy command"], body, "cards"));
   into.append(h("h1", {}, "Backups"), about, list);
   let seen = "";
   const load = async () => {
     /** @type {Backups} */
     const all = await json("backups", signal);
     const now = JSON.stringify(all);
-    if (now !== seen) { // or a button would be gone while somebody clicks on it
+    if (now !== seen) { // do not replace a button during a click
       seen = now;
       const focused = document.activeElement === make;
       about.replaceChildren(...outlook(all, make), result, state);
@@ -39,28 +39,28 @@ export function backupsPage(into, signal) {
         if (!signal.aborted) result.textContent = /** @type {Error} */ (error).message;
       }
     },
-  }, "Make a backup now");
+  }, "Back up now");
   keep(signal, state, load);
 }
 
-/** What can be restored, what comes next, and what is wrong. @param {Backups} all @param {HTMLElement} make the button for another one */
+/** The latest restorable time, the schedule and any problem. @param {Backups} all @param {HTMLElement} make the button that starts a backup */
 function outlook(all, make) {
   const place = all.settings?.place?.url, newest = all.backups?.find((b) => b.name === all.newest);
   if (!place) {
     const edit = all.object && command("kubectl ", "-n", all.namespace ?? "", "edit", all.object);
-    return [h("h2", {}, "There are no backups, and no place for them"), edit
-      ? h("p", { class: "commands" }, "Set spec.backup.url: ", h("code", {}, edit), " ", copyButton(edit))
-      : h("p", {}, "Start the cluster again with ", h("code", {}, "--backup"), ", such as ", h("code", {}, "--backup file:///var/backups/ringkv"), ".")];
+    return [h("h2", {}, "Backups are not configured"), edit
+      ? h("p", { class: "commands" }, "To enable them, set spec.backup.url: ", h("code", {}, edit), " ", copyButton(edit))
+      : h("p", {}, "To enable them, restart the cluster with ", h("code", {}, "--backup"), ", for example ", h("code", {}, "--backup file:///var/backups/ringkv"), ".")];
   }
   const { schedule, keepDays, keepAtLeast, logSeconds } = all.settings ?? {}, now = command(all.program, "backup", "now");
   const running = all.running;
   return [
-    h("h2", {}, newest ? `The cluster can be restored up to ${moment(Math.max(newest.taken, newest.restorableTo ?? 0))}` : "There is no backup yet"),
+    h("h2", {}, newest ? `Latest restorable time: ${moment(Math.max(newest.taken, newest.restorableTo ?? 0))}` : "No backups yet"),
     all.problem && h("p", { class: "problem" }, all.problem.message),
-    running && h("p", {}, `${running.name} is being ${running.verifying ? "read back" : "made"}: ${running.total ? percent(running.done / running.total) : bytes(running.done)}`),
-    h("p", { class: "facts" }, [`In ${place}`, schedule ? `made at ${schedule} (UTC)` : "made when somebody asks", all.next && `the next at ${moment(all.next)}`,
-      logSeconds ? `writes in between archived every ${plural(logSeconds, "second")}` : "without the writes in between",
-      keepDays && `kept for ${plural(keepDays, "day")}, the last ${count(keepAtLeast ?? 0)} for longer`].filter(Boolean).join(" · ")),
+    running && h("p", {}, `${running.verifying ? "Verifying" : "Creating"} ${running.name}: ${running.total ? percent(running.done / running.total) : bytes(running.done)}`),
+    h("p", { class: "facts" }, [`Location: ${place}`, schedule ? `Schedule: ${schedule} (UTC)` : "Schedule: none", all.next && `Next backup: ${moment(all.next)}`,
+      logSeconds ? `Point-in-time recovery: log archived every ${plural(logSeconds, "second")}` : "Point-in-time recovery: off",
+      keepDays && `Retention: ${plural(keepDays, "day")}, at least ${plural(keepAtLeast ?? 0, "backup")}`].filter(Boolean).join(" · ")),
     all.mayMake ? h("p", {}, make)
       : h("p", { class: "commands" }, h("code", {}, now), " ", copyButton(now)),
   ].filter((part) => part instanceof Node);
@@ -72,8 +72,8 @@ function backupRow(b, all) {
   const restore = all.object ? command(all.program, "restore", "--from", from, "--backup", b.name, "--like", name, "--to", `${name}-b`)
     : command(all.program, "local", "--dir", "restored", "--port", "7100", "--restore", from, "--restore-backup", b.name);
   return h("tr", {}, h("th", { scope: "row" }, b.name, b.incomplete && h("strong", { class: "state" }, "incomplete"), b.damage && h("span", { class: "why some" }, `damaged: ${b.damage}`)),
-    h("td", { "data-title": "Taken" }, moment(b.taken)), h("td", { "data-title": "Keys" }, count(b.keys)), h("td", { "data-title": "Size" }, bytes(b.bytes)), h("td", { "data-title": "Read back" }, b.verified ? moment(b.verified) : "never"),
+    h("td", { "data-title": "Created" }, moment(b.taken)), h("td", { "data-title": "Keys" }, count(b.keys)), h("td", { "data-title": "Size" }, bytes(b.bytes)), h("td", { "data-title": "Verified" }, b.verified ? moment(b.verified) : "never"),
     h("td", { "data-title": "Restorable to" }, b.restorableTo ? moment(b.restorableTo) : "–"),
-    h("td", { class: "whole", "data-title": "Copy the command to" }, ...(b.incomplete || b.damage ? [] : [copyButton(restore, "Restore"), copyButton(command(all.program, "backup", "verify", ...operands(b.name)), "Read back")]),
+    h("td", { class: "whole", "data-title": "Copy command" }, ...(b.incomplete || b.damage ? [] : [copyButton(restore, "Restore"), copyButton(command(all.program, "backup", "verify", ...operands(b.name)), "Verify")]),
       copyButton(command(all.program, "backup", "rm", ...operands(b.name)), "Delete")));
 }

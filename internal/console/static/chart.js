@@ -1,4 +1,4 @@
-// Lines over the last quarter of an hour.
+// A line chart of the last 15 minutes.
 
 import { h, svg } from "./dom.js";
 import { time } from "./format.js";
@@ -25,7 +25,7 @@ export class Chart {
     this.format = format;
     /** @type {Moment[]} */
     this.moments = [];
-    this.width = 600; // as many units as pixels, or letters would shrink with the picture
+    this.width = 600; // one unit per pixel, so that labels keep their size
     this.from = 0;
     this.to = 1;
     /** @type {Moment | undefined} */
@@ -63,7 +63,7 @@ export class Chart {
     this.lines.forEach((line, i) => {
       let path = "", before = 0;
       for (const m of moments) {
-        path += `${m.at - before > 2 * slot ? "M" : "L"}${this.x(m.at + slot / 2).toFixed(1)} ${y(line.of(m)).toFixed(1)}`; // a gap stays one
+        path += `${m.at - before > 2 * slot ? "M" : "L"}${this.x(m.at + slot / 2).toFixed(1)} ${y(line.of(m)).toFixed(1)}`; // do not draw across missing samples
         before = m.at;
       }
       this.paths[i].setAttribute("d", path);

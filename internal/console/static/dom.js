@@ -1,4 +1,4 @@
-// Elements are made here and nowhere else. Whatever is given as a child becomes text, never markup.
+// All elements are created here. Strings passed as children become text, never markup.
 
 /** @typedef {Node | string | number | null | undefined | false} Child */
 /** @typedef {Record<string, string | number | boolean | null | undefined | ((event: any) => void)>} Attributes */
@@ -19,7 +19,7 @@ function fill(element, attributes, children) {
 }
 
 /**
- * Makes an HTML element.
+ * Creates an HTML element.
  * @template {keyof HTMLElementTagNameMap} K
  * @param {K} tag
  * @param {Attributes} [attributes]
@@ -33,7 +33,7 @@ export function h(tag, attributes = {}, ...children) {
 }
 
 /**
- * Makes an SVG element.
+ * Creates an SVG element.
  * @template {keyof SVGElementTagNameMap} K
  * @param {K} tag
  * @param {Attributes} [attributes]
@@ -47,19 +47,19 @@ export function svg(tag, attributes = {}, ...children) {
 }
 
 /**
- * A command as a shell takes it, whatever is in its words.
- * @param {string} program with the blank after it
+ * Builds a shell command, quoting its arguments.
+ * @param {string} program including a trailing space
  * @param {...string} words
  */
 export const command = (program, ...words) => program + words.map((w) => /^[\w@%+=:,./-]+$/.test(w) ? w : `'${w.replaceAll("'", "'\\''")}'`).join(" ");
 
-/** What comes after the name of a command, so that nothing in it is taken for a flag. @param {...string} words */
+/** Prepends -- if an argument could be mistaken for a flag. @param {...string} words */
 export const operands = (...words) => words.some((w) => w.startsWith("-")) ? ["--", ...words] : words;
 
 /**
  * A button that copies a text.
  * @param {string} text
- * @param {string} [title] what the text does, if it is not beside the button
+ * @param {string} [title] the label, for a text that is not displayed beside the button
  */
 export function copyButton(text, title = "Copy") {
   const button = h("button", {
@@ -68,8 +68,8 @@ export function copyButton(text, title = "Copy") {
       try {
         await navigator.clipboard.writeText(text);
         button.textContent = "Copied";
-      } catch { // only pages with HTTPS and those of localhost may
-        if (title === "Copy") button.textContent = "Select it and copy";
+      } catch { // the clipboard requires HTTPS or localhost
+        if (title === "Copy") button.textContent = "Copy it manually";
         else button.replaceWith(h("code", {}, text));
       }
     },
@@ -78,9 +78,9 @@ export function copyButton(text, title = "Copy") {
 }
 
 /**
- * A button for what loses something: it asks once more.
+ * A button for a destructive action, which requires a second click.
  * @param {string} title
- * @param {string} sure what it says then
+ * @param {string} sure the label after the first click
  * @param {() => void} act
  * @param {string} [look] its class
  */
@@ -99,7 +99,7 @@ export function sureButton(title, sure, act, look = "danger") {
 }
 
 /**
- * Opens a window above the page. Escape closes it, and so does its close().
+ * Opens a modal dialog. Escape or close() closes it.
  * @param {string} title
  * @param {...Child} children
  */
@@ -108,7 +108,7 @@ export function dialog(title, ...children) {
     "aria-label": title,
     onclose: () => {
       box.remove();
-      if (document.activeElement === document.body) document.getElementById("main")?.focus({ preventScroll: true }); // what had the focus is gone
+      if (document.activeElement === document.body) document.getElementById("main")?.focus({ preventScroll: true }); // the previously focused element was removed
     },
   }, h("h2", {}, title), ...children);
   document.body.append(box);

@@ -1,11 +1,11 @@
-// Figures as people read them.
+// Formatting of numbers, sizes and times.
 
 const grouped = new Intl.NumberFormat("en");
 
 /** @param {number} n */
 export const count = (n) => grouped.format(n);
 
-/** @param {number} n @param {string} one what is counted, in the singular */
+/** @param {number} n @param {string} one the singular noun */
 export const plural = (n, one) => `${count(n)} ${n === 1 ? one : /[^aeiou]y$/.test(one) ? one.slice(0, -1) + "ies" : one + "s"}`;
 
 /** @param {number} n */
@@ -18,19 +18,19 @@ export function bytes(n) {
   return unit === 0 ? `${n} B` : `${n.toFixed(n < 99.95 ? 1 : 0)} ${"KMGTPE"[unit - 1]}iB`;
 }
 
-/** @param {number} n a second */
+/** @param {number} n per second */
 export const rate = (n) => n >= 9950 ? `${(n / 1000).toFixed(n >= 99500 ? 0 : 1)}k` : n >= 9.95 || n === 0 ? count(Math.round(n)) : n.toFixed(1);
 
 /** @param {number} ms */
 export const millis = (ms) => ms === 0 ? "–" : ms >= 995 ? `${(ms / 1000).toFixed(1)} s` : ms >= 9.95 ? `${Math.round(ms)} ms` : `${Number(ms.toPrecision(2))} ms`;
 
-/** @param {number} part of 1 */
-export const percent = (part) => `${Math.round(100 * part)} %`;
+/** @param {number} part a fraction of 1 */
+export const percent = (part) => `${Math.round(100 * part)}%`;
 
 /** @param {Date} date */
 export const time = (date) => date.toLocaleTimeString([], { hour: "2-digit", minute: "2-digit", second: "2-digit", hour12: false });
 
-/** How long something takes, roughly. @param {number} seconds */
+/** An approximate duration. @param {number} seconds */
 export const lasting = (seconds) => seconds < 100 ? plural(Math.max(1, Math.round(seconds)), "second")
   : seconds < 100 * 60 ? plural(Math.round(seconds / 60), "minute") : `${count(Math.round(seconds / 3600))} hours`;
 
@@ -40,21 +40,21 @@ export function moment(at) {
   return today ? time(date) : `${date.toLocaleDateString("en-CA")} ${time(date).slice(0, 5)}`;
 }
 
-/**
- * How long until a time: "in 5 min".
- * @param {Date} date
- */
-export function until(date) {
-  const seconds = Math.max(0, Math.round((date.getTime() - Date.now()) / 1000));
+/** The time left until an instant, such as "5 min". @param {number} at Unix milliseconds */
+export function remaining(at) {
+  const seconds = Math.max(0, Math.round((at - Date.now()) / 1000));
   for (const [unit, size] of /** @type {[string, number][]} */ ([["d", 86400], ["h", 3600], ["min", 60]])) {
-    if (seconds >= 2 * size) return `in ${Math.floor(seconds / size)} ${unit}`;
+    if (seconds >= 2 * size) return `${Math.floor(seconds / size)} ${unit}`;
   }
-  return `in ${seconds} s`;
+  return `${seconds} s`;
 }
 
+/** @param {string} type as the HTTP API names it */
+export const typeName = (type) => type.replace("_", " ");
+
 /**
- * The colour of node i. It stays when nodes come and go: three divide the circle, and each three after them lie in the
- * middle of the widest gaps.
+ * The hue of node i, which does not depend on the number of nodes. The first three divide the color wheel evenly, and each
+ * further three bisect the widest gaps.
  * @param {number} i
  */
 export function hue(i) {

@@ -1,11 +1,11 @@
-// Partitions from top to bottom, time from left to right: the more a partition was used, the stronger the colour.
+// A heat map with partitions from top to bottom and time from left to right. A stronger color means more load.
 
 import { h, svg } from "./dom.js";
 import { hue, percent, rate, time } from "./format.js";
 
 /** @typedef {import("./types.js").Heat} Heat */
 /** @typedef {"all" | "reads" | "writes"} Kind */
-/** @typedef {{from: number, to: number, name: string, leader: string}} Row slots from the first to the last, and who has them */
+/** @typedef {{from: number, to: number, name: string, leader: string}} Row a slot range and its leader */
 
 const slots = 16384, quarter = 15 * 60, levels = 8;
 const left = 14, bottom = 20, high = 420, mostRows = 210;
@@ -32,7 +32,7 @@ export class HeatMap {
     this.mark = svg("path", { class: "mark" });
     this.labels = svg("g");
     this.picture = svg("svg", {
-      class: "heat", tabindex: 0, role: "slider", "aria-label": "Partitions by time", "aria-valuemin": 0, "aria-valuemax": 0, "aria-valuenow": 0,
+      class: "heat", tabindex: 0, role: "slider", "aria-label": "Load per partition", "aria-valuemin": 0, "aria-valuemax": 0, "aria-valuenow": 0,
       onpointermove: (/** @type {PointerEvent} */ e) => this.point(e), onpointerdown: (/** @type {PointerEvent} */ e) => this.point(e),
       onpointerleave: () => this.mind(-1, -1), onkeydown: (/** @type {KeyboardEvent} */ e) => this.key(e),
     }, this.leaders, ...this.cells, this.mark, this.labels);
@@ -43,13 +43,13 @@ export class HeatMap {
       const swatch = h("span", { "aria-hidden": "true" });
       swatch.style.setProperty("--level", `${Math.round(100 * (i + 1) / levels)}%`);
       return swatch;
-    }), " ", this.most, " a second");
+    }), " ", this.most, " ops/s");
   }
 
-  /** When the newest column began; 0: there is none. */
+  /** The start time of the newest column, or 0. */
   newest() { return this.columns[this.columns.length - 1]?.at ?? 0; }
 
-  /** @param {Heat} heat what is new */
+  /** @param {Heat} heat the new columns */
   show(heat) {
     this.seconds = heat.seconds;
     this.columns = this.columns.concat(heat.columns);
@@ -70,7 +70,7 @@ export class HeatMap {
     this.draw();
   }
 
-  /** How often a second keys of a row were used. @param {Row} row @param {number[]} counts by equal ranges of slots */
+  /** A row's operations per second. @param {Row} row @param {number[]} counts by equal ranges of slots */
   rate(row, counts) {
     const range = slots / counts.length;
     let sum = 0;
@@ -100,7 +100,7 @@ export class HeatMap {
       const y = this.y(row.from).toFixed(1), deep = this.y(row.to + 1 - row.from).toFixed(1);
       for (let c = 0; c < this.columns.length;) {
         const level = this.level(values[r][c], most);
-        let end = c + 1; // equal neighbours are one piece
+        let end = c + 1; // merge adjacent cells of the same color
         while (end < this.columns.length && this.columns[end].at === this.columns[end - 1].at + this.seconds && this.level(values[r][end], most) === level) end++;
         const x = this.x(this.columns[c].at), to = this.x(this.columns[end - 1].at + this.seconds);
         if (level >= 0) paths[level] += `M${x.toFixed(1)} ${y}H${to.toFixed(1)}v${deep}H${x.toFixed(1)}Z`;
@@ -122,15 +122,15 @@ export class HeatMap {
     this.tell();
   }
 
-  /** Which row was used most in the last minute, in a sentence; empty if nothing was. */
+  /** Describes the busiest row of the last minute, or returns "" if there was no load. */
   busiest() {
     const minute = this.columns.filter((c) => c.at > this.newest() - 60);
     const sums = this.rows.map((row) => minute.reduce((sum, c) => sum + this.rate(row, c.reads) + this.rate(row, c.writes), 0));
     const all = sums.reduce((a, b) => a + b, 0), most = Math.max(...sums), row = this.rows[sums.indexOf(most)];
-    return all > 0 ? `${row.name} was used most in the last minute: ${percent(most / all)} of all.` : "";
+    return all > 0 ? `Busiest in the last minute: ${row.name.toLowerCase()}, with ${percent(most / all)} of all operations.` : "";
   }
 
-  /** Which colour a value has; -1: none. @param {number} value @param {number} most */
+  /** The color level of a value, or -1 for none. @param {number} value @param {number} most */
   level(value, most) { return Math.min(levels, Math.ceil(levels * value / most)) - 1; }
 
   /** @param {PointerEvent} event */
@@ -158,10 +158,10 @@ export class HeatMap {
 
   tell() {
     const row = this.rows[this.chosen.row], column = this.columns[this.chosen.column];
-    let text = "Point at the picture, or use the arrow keys, to read more. The colours on the left are the nodes that lead.", path = "";
+    let text = "Hover over a cell or use the arrow keys for details. The colors on the left identify each partition's leader.", path = "";
     if (row && column) {
-      text = `${row.name}, slots ${row.from} to ${row.to}, ${row.leader ? `led by ${row.leader}` : "led by nobody"}, at ${time(new Date(column.at * 1000))}: `
-        + `${rate(this.rate(row, column.reads))} reads and ${rate(this.rate(row, column.writes))} writes a second.`;
+      text = `${row.name}, slots ${row.from} to ${row.to}, ${row.leader ? `leader ${row.leader}` : "no leader"}, at ${time(new Date(column.at * 1000))}: `
+        + `${rate(this.rate(row, column.reads))} reads/s, ${rate(this.rate(row, column.writes))} writes/s.`;
       path = `M${this.x(column.at)} ${this.y(row.from)}H${this.x(column.at + this.seconds)}V${this.y(row.to + 1)}H${this.x(column.at)}Z`;
     }
     this.mark.setAttribute("d", path);

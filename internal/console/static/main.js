@@ -1,4 +1,4 @@
-// The frame: which page is shown, and who looks at it.
+// Routing and login.
 
 import { ask, json, login } from "./api.js";
 import { backupsPage } from "./backups.js";
@@ -11,7 +11,7 @@ import { planPage } from "./plan.js";
 import { usersPage } from "./users.js";
 
 /**
- * A page fills an element, and stops all that it began when signal says so.
+ * A page fills an element, and stops its requests and timers when signal is aborted.
  * @typedef {(into: HTMLElement, signal: AbortSignal, query: URLSearchParams) => void} Page
  */
 
@@ -19,7 +19,7 @@ import { usersPage } from "./users.js";
 const pages = {
   "#/": { title: "Overview", page: overviewPage },
   "#/data": { title: "Data", page: dataPage },
-  "#/heat": { title: "Heat", page: heatPage },
+  "#/heat": { title: "Heat map", page: heatPage },
   "#/latency": { title: "Latency", page: latencyPage },
   "#/plan": { title: "Plan", page: planPage },
   "#/users": { title: "Users", page: usersPage },
@@ -75,9 +75,9 @@ function askForLogin(needed) {
   h("h1", {}, "Log in"),
   h("label", { for: "user" }, "User"), user,
   h("label", { for: "password" }, "Password"), password,
-  h("div", { class: "row" }, button, !needed && h("button", { type: "button", onclick: begin }, "Not now")), problem,
-  h("p", { class: "hint" }, "The same as for Redis clients. The first password of a KVCluster is in the Secret ",
-    h("code", {}, "NAME-access"), ", that of ", h("code", {}, "kvctl local --secure"), " in its folder, in ", h("code", {}, "secure/password"), ".")));
+  h("div", { class: "row" }, button, !needed && h("button", { type: "button", onclick: begin }, "Cancel")), problem,
+  h("p", { class: "hint" }, "Use the same credentials as for Redis clients. The initial password of a KVCluster is in the Secret ",
+    h("code", {}, "NAME-access"), ". With ", h("code", {}, "kvctl local --secure"), ", it is in ", h("code", {}, "secure/password"), " in the cluster's directory.")));
   user.focus();
 }
 

@@ -1,4 +1,4 @@
-// The first screen: how the cluster is, what to do about it, where everything lies, and what it is doing.
+// The Overview page: health, suggested fixes, data placement and load.
 
 import { json, Refused } from "./api.js";
 import { Chart } from "./chart.js";
@@ -10,23 +10,23 @@ import { Ring } from "./ring.js";
 /** @typedef {import("./types.js").Row} Row */
 
 const quarter = 15 * 60;
-const onTheWay = 100; // log entries that a copy lacks while there are writes
+const onTheWay = 100; // replication lag, in log entries, that is normal under write load
 
 /** @type {import("./main.js").Page} */
 export function overviewPage(into, signal) {
-  const sentence = h("h1", { id: "sentence", "aria-live": "polite" }, "Looking at the cluster …");
+  const sentence = h("h1", { id: "sentence", "aria-live": "polite" }, "Loading cluster status…");
   const mood = h("section", { class: "mood", "aria-labelledby": "sentence" }, sentence);
-  const findings = h("ul", { class: "findings", "aria-label": "What to do" });
+  const findings = h("ul", { class: "findings", "aria-label": "Findings" });
   const ring = new Ring();
-  const traffic = new Chart("Commands a second", [{ name: "reads", of: (m) => m.reads }, { name: "writes", of: (m) => m.writes }], rate);
-  const times = new Chart("Time of a command", [{ name: "half are faster than", of: (m) => m.p50 }, { name: "99 % are faster than", of: (m) => m.p99 }], millis);
+  const traffic = new Chart("Throughput (ops/s)", [{ name: "reads", of: (m) => m.reads }, { name: "writes", of: (m) => m.writes }], rate);
+  const times = new Chart("Latency", [{ name: "p50", of: (m) => m.p50 }, { name: "p99", of: (m) => m.p99 }], millis);
   const rows = h("tbody");
   const foot = h("p", { class: "hint" });
   into.append(mood, findings, h("div", { class: "pictures" },
-    h("section", { class: "card", "aria-label": "The ring" }, ring.element),
-    h("section", { class: "card charts", "aria-label": "The last 15 minutes" }, traffic.element, times.element),
+    h("section", { class: "card", "aria-label": "Hash ring" }, ring.element),
+    h("section", { class: "card charts", "aria-label": "Last 15 minutes" }, traffic.element, times.element),
   ), h("section", { class: "card" }, h("h2", {}, "Nodes"), h("table", { class: "cards" }, h("thead", {}, h("tr", {},
-    ...["Node", "Leads", "Keys", "Data", "Memory", "Disk", "Commands", "99 % within", "Behind"].map((title) => h("th", { scope: "col" }, title)))), rows)), foot);
+    ...["Node", "Leaders", "Keys", "Data", "Memory", "Disk", "ops/s", "p99", "Replication lag"].map((title) => h("th", { scope: "col" }, title)))), rows)), foot);
 
   /** @type {import("./types.js").Moment[]} */
   let history = [];
@@ -39,7 +39,7 @@ export function overviewPage(into, signal) {
     o.partitions ??= (last?.partitions ?? []).map((p, i) => o.changed?.[i] ?? p);
     last = o;
     mood.dataset.mood = o.mood;
-    if (sentence.textContent !== o.sentence) sentence.textContent = o.sentence; // or it would be read out every second
+    if (sentence.textContent !== o.sentence) sentence.textContent = o.sentence; // otherwise screen readers repeat it
     const told = JSON.stringify(o.findings);
     if (told !== seen) {
       seen = told;
@@ -51,8 +51,8 @@ export function overviewPage(into, signal) {
     traffic.show(history, o.at / 1000 - quarter, o.at / 1000);
     times.show(history, o.at / 1000 - quarter, o.at / 1000);
     rows.replaceChildren(...o.nodes.map((n, i) => nodeRow(n, i, o)));
-    foot.replaceChildren(`Seen by ${o.node} at ${time(new Date(o.at))}, version ${o.version}. Redis clients connect with `,
-      h("code", {}, `redis-cli -h ${location.hostname} -p ${o.respPort}`), ", programs over the ", h("a", { href: "/openapi.yaml" }, "HTTP API"), ".");
+    foot.replaceChildren(`Reported by ${o.node} at ${time(new Date(o.at))}, version ${o.version}. Connect with `,
+      h("code", {}, `redis-cli -h ${location.hostname} -p ${o.respPort}`), " or the ", h("a", { href: "/openapi.yaml" }, "HTTP API"), ".");
   };
 
   const watch = () => {
@@ -64,7 +64,7 @@ export function overviewPage(into, signal) {
       stop();
       signal.removeEventListener("abort", stop);
       if (signal.aborted) return;
-      try { // a watch ends now and then, to ask for the rights again
+      try { // the node ends the stream periodically to recheck permissions
         await json("size", signal);
         setTimeout(() => signal.aborted || watch(), 100);
       } catch (error) {
@@ -72,10 +72,10 @@ export function overviewPage(into, signal) {
         mood.dataset.mood = "bad";
         if (error instanceof Refused && error.status === 403) {
           sentence.textContent = error.message;
-          into.replaceChildren(mood, h("p", {}, h("a", { href: "#/data" }, "Go to the data")));
+          into.replaceChildren(mood, h("p", {}, h("a", { href: "#/data" }, "Open the Data page")));
           return;
         }
-        sentence.textContent = `${last ? `Node ${last.node}` : "This node"} does not answer. What is below may be old.`;
+        sentence.textContent = `${last ? `Node ${last.node}` : "This node"} is unreachable. The data below may be stale.`;
         findings.replaceChildren(...others(last));
         seen = "";
         setTimeout(() => signal.aborted || watch(), 1000);
@@ -92,11 +92,11 @@ function finding(f) {
     f.advice && h("div", { class: "advice" }, "→ ", f.advice, command && " ", command && copyButton(command)));
 }
 
-/** Where else the console is, if this node was opened by the address that others have, too. @param {Overview | undefined} o */
+/** Links to the other nodes' consoles, if the browser reached this node at its advertised address. @param {Overview | undefined} o */
 function others(o) {
   if (!o?.nodes.some((n) => n.name === o.node && n.http === location.host)) return [];
   return o.nodes.filter((n) => n.name !== o.node && n.http && n.state === "UP")
-    .map((n) => h("li", {}, "Open the console of ", h("a", { href: `${location.protocol}//${n.http}/` }, n.name)));
+    .map((n) => h("li", {}, "Open the console on ", h("a", { href: `${location.protocol}//${n.http}/` }, n.name)));
 }
 
 /** @param {Row} n @param {number} i @param {Overview} o */
@@ -109,15 +109,15 @@ function nodeRow(n, i, o) {
   return h("tr", { class: up ? "" : "down" },
     h("th", { scope: "row" }, dot, n.name, n.state !== "UP" && h("strong", { class: "state" }, n.state.toLowerCase()), n.zone && h("span", { class: "zone" }, n.zone),
       n.problem && h("span", { class: "why" }, n.problem)),
-    cell("Leads", `${n.leads} of ${o.partitions.length}`), cell("Keys", count(n.keys)), cell("Data", bytes(n.bytes)),
+    cell("Leaders", `${n.leads} of ${o.partitions.length}`), cell("Keys", count(n.keys)), cell("Data", bytes(n.bytes)),
     cell("Memory", bytes(n.memoryUsed), n.memoryLimit > 0 && meter(n.memoryUsed / n.memoryLimit)),
     cell("Disk", `${bytes(n.diskFree)} free`, n.diskTotal > 0 && meter(1 - n.diskFree / n.diskTotal)),
-    cell("Commands", `${rate(n.rate)}/s`), cell("99 % within", millis(n.p99)), cell("Behind", n.lag > onTheWay ? plural(n.lag, "entry") : "–"));
+    cell("ops/s", rate(n.rate)), cell("p99", millis(n.p99)), cell("Replication lag", n.lag > onTheWay ? plural(n.lag, "entry") : "–"));
 }
 
-/** How full something is. @param {number} part */
+/** A usage bar. @param {number} part */
 function meter(part) {
   const fill = h("span");
-  fill.style.inlineSize = percent(Math.min(part, 1)).replace(" ", "");
+  fill.style.inlineSize = percent(Math.min(part, 1));
   return h("span", { class: part > 0.85 ? "meter full" : "meter", role: "img", "aria-label": `${percent(part)} used` }, fill);
 }

@@ -1,4 +1,4 @@
-// What another size would bring, before anybody asks for it.
+// The Plan page: a preview of scaling the cluster.
 
 import { json } from "./api.js";
 import { copyButton, h, svg } from "./dom.js";
@@ -10,8 +10,8 @@ import { bands, marks } from "./ring.js";
 /** @type {import("./main.js").Page} */
 export function planPage(into, signal, query) {
   const result = h("div", { "aria-live": "polite" });
-  const nodes = slider("nodes", "Nodes", 1, 12), copies = slider("copies", "Copies of every key", 1, 7);
-  into.append(h("h1", {}, "Plan"), h("section", { class: "card" }, h("p", { class: "hint" }, "See what another size would bring. Nothing changes here."), nodes.element, copies.element), result);
+  const nodes = slider("nodes", "Nodes", 1, 12), copies = slider("copies", "Replication factor", 1, 7);
+  into.append(h("h1", {}, "Plan"), h("section", { class: "card" }, h("p", { class: "hint" }, "Preview the effect of changing the node count or replication factor. This page does not change the cluster."), nodes.element, copies.element), result);
 
   let asked = new AbortController(), waiting = 0;
   signal.addEventListener("abort", () => asked.abort());
@@ -52,38 +52,38 @@ function slider(id, label, least, most) {
 /** @param {HTMLElement} into @param {Plan} plan */
 function show(into, plan) {
   if (plan.refused?.length) {
-    into.replaceChildren(h("section", { class: "card" }, h("h2", {}, "This would not be done"), ...plan.refused.map((why) => h("p", { class: "problem" }, why))));
+    into.replaceChildren(h("section", { class: "card" }, h("h2", {}, "This change would be rejected"), ...plan.refused.map((why) => h("p", { class: "problem" }, why))));
     return;
   }
   const most = Math.max(1, ...plan.nodes.flatMap((n) => [n.bytesBefore, n.bytesAfter]));
   const split = plan.partitionsAfter !== plan.partitionsBefore
-    && h("p", {}, `${plural(plan.partitionsBefore, "partition")} would become ${count(plan.partitionsAfter)}: ${plan.splitFor?.join(", ")}.`);
+    && h("p", {}, `${plural(plan.partitionsBefore, "partition")} would be split into ${count(plan.partitionsAfter)}: ${plan.splitFor?.join(", ")}.`);
   into.replaceChildren(h("section", { class: "card" }, h("h2", {}, summary(plan)), split || "",
     ...(plan.commands.length ? [h("ol", { class: "commands" }, ...plan.commands.map((c) => h("li", {}, h("code", {}, c), " ", copyButton(c))))] : []),
-    h("div", { class: "rings" }, ring("Now", plan, (p) => p.before, plan.nodesBefore), ring("Then", plan, (p) => p.after, plan.nodesAfter)),
+    h("div", { class: "rings" }, ring("Current", plan, (p) => p.before, plan.nodesBefore), ring("Planned", plan, (p) => p.after, plan.nodesAfter)),
     h("div", { class: "scroll", tabindex: 0, role: "region", "aria-label": "Nodes before and after" }, h("table", {}, h("thead", {}, h("tr", {},
-      ...["Node", "Partitions now", "then", "Data now", "then", "Receives"].map((title) => h("th", { scope: "col" }, title)))),
-    h("tbody", {}, ...plan.nodes.map((n, i) => h("tr", {}, h("th", { scope: "row" }, dot(i), n.name, n.new && h("strong", { class: "state" }, "new"), n.leaves && h("strong", { class: "state" }, "goes")),
+      ...["Node", "Current replicas", "Planned replicas", "Current data", "Planned data", "Incoming data"].map((title) => h("th", { scope: "col" }, title)))),
+    h("tbody", {}, ...plan.nodes.map((n, i) => h("tr", {}, h("th", { scope: "row" }, dot(i), n.name, n.new && h("strong", { class: "state" }, "new"), n.leaves && h("strong", { class: "state" }, "removed")),
       h("td", {}, n.copiesBefore), h("td", {}, n.copiesAfter), h("td", {}, bar(n.bytesBefore / most, i), bytes(n.bytesBefore)),
       h("td", {}, bar(n.bytesAfter / most, i), bytes(n.bytesAfter)), h("td", {}, bytes(n.incoming)))))))));
 }
 
-/** What moves, and how long it takes. @param {Plan} plan */
+/** Describes the data movement and its duration. @param {Plan} plan */
 function summary(plan) {
-  if (plan.moves === 0) return plan.nodesBefore === plan.nodesAfter && plan.copiesBefore === plan.copiesAfter ? "This is how it is." : "No data would move.";
-  const time = plan.plusData ? `${lasting(plan.seconds)}, and as long as your network and disks need for the data` : lasting(plan.seconds);
-  return `${plural(plan.moves, "copy")} of partitions would move, ${bytes(plan.bytes)} of data. That takes about ${time}. Reads and writes go on meanwhile.`;
+  if (plan.moves === 0) return plan.nodesBefore === plan.nodesAfter && plan.copiesBefore === plan.copiesAfter ? "This is the current configuration." : "No data would move.";
+  const time = plan.plusData ? `${lasting(plan.seconds)}, plus the time to transfer the data` : lasting(plan.seconds);
+  return `Moving ${plural(plan.moves, "replica")} (${bytes(plan.bytes)}) would take about ${time}. The cluster remains available.`;
 }
 
 /**
- * The ring with all copies, and marks around partitions with new ones. The colours are those of the table.
+ * The ring with all replicas, in the table's colors. Partitions that gain a replica are marked.
  * @param {string} title
  * @param {Plan} plan
  * @param {(p: Plan["partitions"][0]) => number[]} copies
  * @param {number} nodes
  */
 const ring = (title, plan, copies, nodes) => h("figure", {}, h("figcaption", {}, h("h2", {}, title), h("span", { class: "when" }, plural(nodes, "node"))),
-  svg("svg", { viewBox: "28 28 344 344", class: "ring", role: "img", "aria-label": `${title}: which nodes have copies of each partition` },
+  svg("svg", { viewBox: "28 28 344 344", class: "ring", role: "img", "aria-label": `${title}: replica placement by partition` },
     ...bands(plan.partitions.map((p) => ({ ...p, leader: copies(p)[0] ?? -1, copies: copies(p) }))),
     marks(plan.partitions.filter((p) => copies(p).some((node) => !p.before.includes(node))))));
 

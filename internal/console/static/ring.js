@@ -1,5 +1,4 @@
-// The ring: who leads and who has each partition. The outer band is the leader, the others are the copies, and the
-// strokes around it are writes.
+// The hash ring. The outer band shows each partition's leader, the inner bands its followers, and the bars outside its write rate.
 
 import { h, svg } from "./dom.js";
 import { bytes, count, hue, plural, rate } from "./format.js";
@@ -16,7 +15,7 @@ function on(part, radius) {
 
 /** The outline of a piece of a band. @param {number} from @param {number} to @param {number} far @param {number} near */
 function arc(from, to, far, near) {
-  to = Math.min(to, from + 0.9999); // a whole circle has two equal ends, which no arc can have
+  to = Math.min(to, from + 0.9999); // an SVG arc cannot start and end at the same point
   const large = to - from > 0.5 ? 1 : 0;
   return `M${on(from, far)}A${far} ${far} 0 ${large} 1 ${on(to, far)}L${on(to, near)}A${near} ${near} 0 ${large} 0 ${on(from, near)}Z`;
 }
@@ -46,7 +45,7 @@ export function bands(partitions) {
 /** Marks around the ring. @param {{from: number, to: number}[]} partitions */
 export const marks = (partitions) => svg("path", { class: "writes", d: partitions.map((p) => arc(p.from / slots, (p.to + 1) / slots, outer + 10, outer + 4)).join("") });
 
-/** The ring of the first screen. Pointing at a partition, or the arrow keys, tell about it. */
+/** The ring on the Overview page. Hovering or the arrow keys select a partition. */
 export class Ring {
   constructor() {
     /** @type {Overview | undefined} */
@@ -77,7 +76,7 @@ export class Ring {
     const most = Math.max(10, ...o.partitions.map((p) => p.writes));
     this.writes.setAttribute("d", o.partitions.map((p) => p.writes > 0
       ? arc((p.from + 0.12 * (p.to + 1 - p.from)) / slots, (p.to + 1 - 0.12 * (p.to + 1 - p.from)) / slots, outer + 5 + 30 * p.writes / most, outer + 4) : "").join(""));
-    [count(o.keys), o.keys === 1 ? "key" : "keys", `${bytes(o.bytes)}, ${plural(o.copies, "copy")}`].forEach((text, i) => { this.middle[i].textContent = text; });
+    [count(o.keys), o.keys === 1 ? "key" : "keys", `${bytes(o.bytes)}, ${plural(o.copies, "replica")}`].forEach((text, i) => { this.middle[i].textContent = text; });
     this.tell();
   }
 
@@ -106,15 +105,15 @@ export class Ring {
 
   tell() {
     const o = this.overview, p = o?.partitions[this.chosen];
-    let text = "Outer band: who leads. Inner bands: the copies. Strokes outside: writes.";
+    let text = "Outer band: leaders. Inner bands: followers. Bars outside the ring: write rate.";
     let path = "";
     if (o && p) {
       /** @param {number} node */
-      const name = (node) => o.nodes[node]?.name ?? "a node that is gone";
+      const name = (node) => o.nodes[node]?.name ?? "a removed node";
       const copies = p.copies.filter((c) => c !== p.leader).map(name);
-      text = `Partition ${p.id}, slots ${p.from} to ${p.to}: ${p.leader < 0 ? "nobody leads" : `${name(p.leader)} leads`}`
-        + `${copies.length ? `, ${copies.join(" and ")} ${copies.length > 1 ? "have copies" : "has a copy"}` : ""}. `
-        + `${plural(p.keys, "key")}, ${bytes(p.bytes)}, ${rate(p.writes)} writes a second, ${p.lag > 0 ? `a copy is ${plural(p.lag, "entry")} behind` : "no copy is behind"}.`;
+      text = `Partition ${p.id}, slots ${p.from} to ${p.to}: ${p.leader < 0 ? "no leader" : `leader ${name(p.leader)}`}`
+        + `${copies.length ? `, ${copies.length > 1 ? "followers" : "follower"} ${copies.join(", ")}` : ""}. `
+        + `${plural(p.keys, "key")}, ${bytes(p.bytes)}, ${rate(p.writes)} writes/s, ${p.lag > 0 ? `replication lag ${plural(p.lag, "entry")}` : "no replication lag"}.`;
       path = arc(p.from / slots, (p.to + 1) / slots, outer, outer - depth);
     }
     this.mark.setAttribute("d", path);

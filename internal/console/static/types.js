@@ -1,4 +1,4 @@
-// What the node sends. The Go types of the same names say what the fields mean.
+// The node's responses. The Go types with the same names document the fields.
 
 /** @typedef {{problem: boolean, what: string, advice?: string}} Finding */
 
@@ -42,7 +42,7 @@
  * @property {number} bytes
  * @property {Row[]} nodes
  * @property {Partition[]} partitions all of them; the node leaves them out if only some have changed
- * @property {Record<string, Partition>} [changed] by their places in the list of before
+ * @property {Record<string, Partition>} [changed] by index in the previous list
  * @property {Moment[]} history
  */
 
@@ -85,7 +85,7 @@
  * @property {{user: string, clients: number, oldHosts?: string[]}[]} logins by node and user
  * @property {string[]} silent
  * @property {string} program
- * @property {boolean} mayChange whether who asks may
+ * @property {boolean} mayChange whether the user may change users
  */
 
 /**
@@ -109,7 +109,7 @@
  * @property {number} [next]
  * @property {{reason: string, message: string}} [problem]
  * @property {string} [newest]
- * @property {boolean} mayMake whether who asks may make one
+ * @property {boolean} mayMake whether the user may start a backup
  * @property {string} program
  * @property {string} [namespace]
  * @property {string} [object]
@@ -125,7 +125,7 @@
  * @property {number} copiesAfter
  * @property {number} partitionsBefore
  * @property {number} partitionsAfter
- * @property {string[]} [splitFor] why there would be more
+ * @property {string[]} [splitFor] the reasons for splitting
  * @property {number} moves
  * @property {number} bytes
  * @property {number} dropped
@@ -133,8 +133,8 @@
  * @property {PlannedNode[]} nodes
  * @property {{from: number, to: number, before: number[], after: number[]}[]} partitions
  * @property {string[]} commands
- * @property {number} seconds that it would take
- * @property {boolean} [plusData] and those for the data, which are not known
+ * @property {number} seconds the estimated duration
+ * @property {boolean} [plusData] the estimate excludes the data transfer
  */
 
 export {};
