@@ -190,7 +190,8 @@ func (u *upgrade) keepComparing(t *testing.T) (stop func()) {
 
 // waitsForAll is how a command is refused that came after the released build: by that build, and by
 // this one beside it.
-var waitsForAll = regexp.MustCompile(`^\(error\) ERR (unknown command|'\w+' can be used when all nodes run a build that knows it)`)
+var waitsForAll = regexp.MustCompile(`^\(error\) ERR (unknown command|'\w+' can be used when all nodes run a build that knows it|` +
+	`'\w+' is unavailable until every node runs a version that supports it)`)
 
 // TestARollingUpgradeUnderLoad: nobody has to wait or to know, copies are the same all the time, and
 // new commands are refused until the last node is upgraded.

@@ -85,7 +85,7 @@ func TestWhatKeepsANodeFromStartingIsSaidClearly(t *testing.T) {
 		says string
 	}{
 		{append([]string{"--dir", t.TempDir(), "--resp-port", port}, free...), 1, "port " + port + " is in use: choose another with --resp-port"},
-		{append([]string{"--dir", "/proc/nowhere", "--resp-port=0"}, free...), 1, "make the data directory"},
+		{append([]string{"--dir", "/proc/nowhere", "--resp-port=0"}, free...), 1, "create the data directory"},
 		{[]string{"--no-such-flag"}, 2, "unknown flag"},
 		{[]string{"--max-connections=0"}, 2, "use 1 or more"},
 		{[]string{"data"}, 2, `unexpected argument "data"`},

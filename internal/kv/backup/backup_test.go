@@ -209,7 +209,7 @@ func TestTheBackupThatIsMeantIsFound(t *testing.T) {
 		words  string
 	}{
 		"the newest is empty": {wish: cluster.RestoreWish{Cluster: clusterB}, reason: cluster.BackupNotFound,
-			words: "or one of " + clusterB + "/tuesday, "},
+			words: "or choose one of " + clusterB + "/tuesday, "},
 		"and is wanted":    {wish: cluster.RestoreWish{Backup: "empty"}, want: clusterB + "/empty"},
 		"one name":         {wish: cluster.RestoreWish{Backup: "monday"}, want: clusterA + "/monday"},
 		"whole name":       {wish: cluster.RestoreWish{Backup: clusterA + "/tuesday"}, want: clusterA + "/tuesday"},

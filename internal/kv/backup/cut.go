@@ -92,7 +92,7 @@ type holder struct {
 	partitions []uint32
 }
 
-var errNoCluster = fmt.Errorf("this node belongs to no cluster yet: %w", cluster.ErrWrongCluster)
+var errNoCluster = fmt.Errorf("this node is not part of a cluster yet: %w", cluster.ErrWrongCluster)
 
 // Make makes a cut. While a partition has no leader it tries again, for some seconds.
 func (c *Cutter) Make(ctx context.Context) (*Cut, error) {
@@ -109,7 +109,7 @@ func (c *Cutter) Make(ctx context.Context) (*Cut, error) {
 		case errors.Is(err, errNoCluster):
 			return nil, err
 		case try >= cutTries:
-			return nil, fmt.Errorf("the partitions could not be stopped at one moment in %d tries: %s", try, oneLine(err))
+			return nil, fmt.Errorf("could not pause writes in all partitions at the same time after %d attempts: %s", try, oneLine(err))
 		}
 		select {
 		case <-time.After(cutPause/2 + mrand.N(cutPause)):
@@ -194,7 +194,7 @@ func covered(partitions int, lists [][]uint32) error {
 	}
 	if missing > 0 {
 		first := slices.IndexFunc(times, func(n int) bool { return n != 1 })
-		return fmt.Errorf("%d of %d partitions have no leader that all agree on, partition %d among them", missing, partitions, first)
+		return fmt.Errorf("%d of %d partitions have no agreed leader, including partition %d", missing, partitions, first)
 	}
 	return nil
 }
@@ -331,7 +331,7 @@ func (cut *Cut) Open(ctx context.Context, partition int) (io.ReadCloser, error) 
 			return h.OpenCut(ctx, cut.Name, uint32(partition))
 		}
 	}
-	return nil, fmt.Errorf("the cut has %d partitions, not number %d", len(cut.Partitions), partition)
+	return nil, fmt.Errorf("the snapshot has %d partitions, so there is no partition %d", len(cut.Partitions), partition)
 }
 
 // Close has the nodes free what they have not yet.

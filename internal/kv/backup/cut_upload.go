@@ -39,7 +39,7 @@ type Stored struct {
 
 // errNodeLost: a node has stopped, or has started again, and with it went the states that it had frozen.
 // Another cut may do.
-var errNodeLost = errors.New("the states went with node")
+var errNodeLost = errors.New("the backup's snapshots were lost with node")
 
 const (
 	firstLook   = 20 * time.Millisecond

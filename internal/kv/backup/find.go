@@ -78,15 +78,16 @@ func choose(place string, backups []cluster.Backup, wish cluster.RestoreWish) (*
 	whole := slices.DeleteFunc(slices.Clone(backups), func(b cluster.Backup) bool { return b.Incomplete || b.Damage != "" })
 	if len(whole) == 0 {
 		if len(backups) > 0 && backups[0].Damage != "" {
-			return nil, damaged(backups[0].Name, "%s (and there is no other whole one)", backups[0].Damage)
+			return nil, damaged(backups[0].Name, "%s (and there is no other complete backup)", backups[0].Damage)
 		}
-		return nil, notFound("%s has no whole backup: look whether the URL is that of the cluster that was backed up", place)
+		return nil, notFound("%s has no complete backup: check that this is the backup URL of the source cluster", place)
 	}
 	if wish.At == 0 {
 		// The newest can be of a cluster that was made anew by mistake, or emptied.
 		i := slices.IndexFunc(whole, func(b cluster.Backup) bool { return b.Keys > 0 })
 		if i > 0 {
-			return nil, notFound("the newest backup, %s/%s of %s, has no keys: name it if you want it, or one of %s, or a moment",
+			return nil, notFound("the newest backup, %s/%s from %s, has no keys: select it by name to restore it anyway, or choose one "+
+				"of %s, or a point in time",
 				whole[0].ClusterID, whole[0].Name, moment(whole[0].Taken), list(whole[i:]))
 		}
 		return &whole[0], nil
@@ -110,9 +111,9 @@ func chooseNamed(place string, backups []cluster.Backup, wish cluster.RestoreWis
 	case len(named) == 0:
 		return nil, notFound("%s has no backup %s; it has %s", place, wish.Backup, list(backups))
 	case len(named) > 1:
-		return nil, notFound("%s has a backup %s of several clusters: write one of %s", place, wish.Backup, list(named))
+		return nil, notFound("%s has backups named %s from several clusters: specify one of %s", place, wish.Backup, list(named))
 	case named[0].Incomplete:
-		return nil, notFound("backup %s was begun and not finished: choose another of %s", wish.Backup, list(backups))
+		return nil, notFound("backup %s is incomplete: choose one of %s", wish.Backup, list(backups))
 	case wish.At != 0 && (wish.At < named[0].Taken || wish.At > named[0].RestorableTo):
 		return nil, notCovered(named, wish.At)
 	}
@@ -148,7 +149,7 @@ func notCovered(whole []cluster.Backup, at cluster.Millis) error {
 
 func span(b *cluster.Backup) string {
 	if b.RestorableTo > b.Taken {
-		return fmt.Sprintf("%s to %s (backup %s and the log after it)", moment(b.Taken), moment(b.RestorableTo), b.Name)
+		return fmt.Sprintf("%s to %s (backup %s and the archived log)", moment(b.Taken), moment(b.RestorableTo), b.Name)
 	}
 	return fmt.Sprintf("%s (backup %s)", moment(b.Taken), b.Name)
 }

@@ -21,9 +21,9 @@ func pass[A any](ctx context.Context, k *Keeper, call func(context.Context, clus
 		m, keeper := k.o.Host.Cluster()
 		var answer A
 		if m == nil {
-			return answer, fmt.Errorf("this node belongs to no cluster yet: %w", cluster.ErrWrongCluster)
+			return answer, fmt.Errorf("this node is not part of a cluster yet: %w", cluster.ErrWrongCluster)
 		}
-		err := fmt.Errorf("partition 0 has no leader, who would look after the backups: %w", cluster.ErrNotLeader)
+		err := fmt.Errorf("backups are managed by the leader of partition 0, which has no leader: %w", cluster.ErrNotLeader)
 		if keeper == k.o.Host.ID() {
 			answer, err = call(ctx, InOffice{k})
 		} else if member := m.Member(keeper); member != nil {
@@ -116,20 +116,21 @@ func (k InOffice) here() (*office, error) {
 	m, keeper := k.o.Host.Cluster()
 	switch {
 	case m == nil || keeper != k.o.Host.ID():
-		return nil, fmt.Errorf("another node looks after the backups: %w", cluster.ErrNotLeader)
+		return nil, fmt.Errorf("another node is the backup manager: %w", cluster.ErrNotLeader)
 	case m.Settings.Backups.Place.URL == "":
 		return nil, errNoPlace
 	}
 	if m.Restore != nil && !m.Restore.Finished {
-		return nil, fmt.Errorf("this cluster is still being restored: backups can be made when that is done: %w", cluster.ErrConflict)
+		return nil, fmt.Errorf("this cluster is still being restored: try again when the restore has finished: %w", cluster.ErrConflict)
 	}
 	if o := k.inOffice(); o != nil {
 		return o, nil
 	}
-	return nil, fmt.Errorf("this node has just ceased to look after the backups: %w", cluster.ErrNotLeader)
+	return nil, fmt.Errorf("this node is no longer the backup manager: %w", cluster.ErrNotLeader)
 }
 
-var errNoPlace = fmt.Errorf("this cluster has no place for backups: give it one with spec.backup in its KVCluster, or start it with --backup: %w", cluster.ErrInvalid)
+var errNoPlace = fmt.Errorf("this cluster has no backup location: set spec.backup in its KVCluster, or start it with --backup: %w",
+	cluster.ErrInvalid)
 
 // BackupsStatus implements cluster.BackupAdmin.
 func (k InOffice) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus, error) {
@@ -186,7 +187,7 @@ func (k InOffice) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error
 		return err
 	}
 	if r.Name == latest {
-		return fmt.Errorf("say which backup is to be deleted by its name: %w", cluster.ErrInvalid)
+		return fmt.Errorf("the name of the backup to delete is required: %w", cluster.ErrInvalid)
 	}
 	if err := o.look(ctx); err != nil {
 		return ProblemOf(err)
@@ -198,7 +199,7 @@ func (k InOffice) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error
 func (k InOffice) of(clusterID string) (*office, error) {
 	o, err := k.here()
 	if err == nil && o.clusterID != clusterID {
-		err = fmt.Errorf("this node belongs to cluster %q, the request to %q: %w", o.clusterID, clusterID, cluster.ErrWrongCluster)
+		err = fmt.Errorf("this node belongs to cluster %q, but the request is for %q: %w", o.clusterID, clusterID, cluster.ErrWrongCluster)
 	}
 	return o, err
 }

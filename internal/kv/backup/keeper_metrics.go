@@ -25,19 +25,20 @@ func (c *counts) fail(reason cluster.BackupReason) {
 
 var (
 	descRestorable = prometheus.NewDesc("ringkv_backup_restorable_timestamp_seconds",
-		"The latest moment that the cluster can be restored to, in seconds since 1970; 0 if there is no backup. Only the node that looks after the backups has it.", nil, nil)
+		"Latest point in time to which the cluster can be restored, as Unix time; 0 if there is no backup. Reported only by the "+
+			"backup manager.", nil, nil)
 	descVerified = prometheus.NewDesc("ringkv_backup_last_verified_timestamp_seconds",
-		"When a backup was last read back and was whole, in seconds since 1970; 0: never. Only the node that looks after the backups has it.", nil, nil)
+		"Unix time of the last successful backup verification; 0 if there was none. Reported only by the backup manager.", nil, nil)
 	descWhole = prometheus.NewDesc("ringkv_backups",
-		"Backups that can be restored. Only the node that looks after the backups has it.", nil, nil)
+		"Restorable backups. Reported only by the backup manager.", nil, nil)
 	descStored = prometheus.NewDesc("ringkv_backups_stored_bytes",
-		"Bytes that all backups take in their place. Only the node that looks after the backups has it.", nil, nil)
+		"Total size of the backups in the backup location. Reported only by the backup manager.", nil, nil)
 	descRunning = prometheus.NewDesc("ringkv_backup_running",
-		"1 while a backup is being made. Only the node that looks after the backups has it.", nil, nil)
+		"1 while a backup is in progress. Reported only by the backup manager.", nil, nil)
 	descEnabled = prometheus.NewDesc("ringkv_backups_enabled",
-		"1 if the cluster has a backup location, whether or not it can be read. Every node has it.", nil, nil)
+		"1 if the cluster has a backup location, even an unreadable one. Reported by every node.", nil, nil)
 	descFailures = prometheus.NewDesc("ringkv_backup_failures_total",
-		"How often work with backups failed on this node, by reason.", []string{"reason"}, nil)
+		"Failed backup operations on this node, by reason.", []string{"reason"}, nil)
 )
 
 // Collector returns the metrics of the backups.

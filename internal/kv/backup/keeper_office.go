@@ -141,7 +141,7 @@ func (o *office) look(ctx context.Context) error {
 	if err != nil {
 		problem := ProblemOf(err)
 		if o.unread == nil || o.unread.Reason != problem.Reason {
-			o.k.o.Logger.Error("the place of the backups cannot be read; it is tried again", "reason", problem.Reason, "error", problem.Message)
+			o.k.o.Logger.Error("failed to read the backup location; will retry", "reason", problem.Reason, "error", problem.Message)
 		}
 		o.k.counts.fail(problem.Reason)
 		o.unread, o.nextLook = problem, time.Now().Add(firstRetry)
@@ -215,7 +215,7 @@ func (o *office) listOthers(ctx context.Context) {
 	others, err := Sources(ctx, o.shelf.bucket, o.clusterID)
 	if err != nil {
 		o.nextOthers = time.Now().Add(longestRetry)
-		o.k.o.Logger.Warn("the other clusters in the backup location could not be listed", "error", err)
+		o.k.o.Logger.Warn("failed to list the other clusters in the backup location", "error", err)
 		return
 	}
 	o.nextOthers = time.Now().Add(othersEvery)
@@ -265,7 +265,7 @@ func (o *office) removeExpired(ctx context.Context) {
 	o.mu.Unlock()
 	for _, b := range expired {
 		if err := o.delete(ctx, b.Name); err != nil {
-			o.k.o.Logger.Warn("an old backup could not be deleted; it is tried again", "name", b.Name, "error", err)
+			o.k.o.Logger.Warn("failed to delete an old backup; will retry", "name", b.Name, "error", err)
 			return
 		}
 		o.k.o.Logger.Info("old backup deleted", "name", b.Name, "taken", timeOf(b.Taken).UTC(), "incomplete", b.Incomplete)
@@ -286,7 +286,7 @@ func (o *office) tidyLog() {
 	backups := slices.Clone(o.backups)
 	o.tasks.Go(func() {
 		if err := shelf.TidyLog(o.ctx, backups); err != nil && o.ctx.Err() == nil {
-			o.k.o.Logger.Warn("the archived log could not be tidied; it is tried again", "error", err)
+			o.k.o.Logger.Warn("failed to clean up the archived log; will retry", "error", err)
 		}
 		o.mu.Lock()
 		defer o.mu.Unlock()
@@ -317,9 +317,9 @@ func (o *office) remove(ctx context.Context, name string) error {
 	o.mu.Unlock()
 	switch {
 	case running:
-		return fmt.Errorf("backup %s is being worked on: wait until that is done: %w", name, cluster.ErrConflict)
+		return fmt.Errorf("backup %s is in use by another operation: wait for it to finish: %w", name, cluster.ErrConflict)
 	case !there:
-		return fmt.Errorf("there is no backup %s: %w", name, cluster.ErrNotFound)
+		return fmt.Errorf("backup %s does not exist: %w", name, cluster.ErrNotFound)
 	}
 	if err := o.delete(ctx, name); err != nil {
 		return ProblemOf(err)
@@ -340,9 +340,9 @@ func (o *office) named(name string) (cluster.Backup, error) {
 	case i < 0 && name == latest:
 		return cluster.Backup{}, fmt.Errorf("there is no backup yet: %w", cluster.ErrNotFound)
 	case i < 0:
-		return cluster.Backup{}, fmt.Errorf("there is no backup %s: %w", name, cluster.ErrNotFound)
+		return cluster.Backup{}, fmt.Errorf("backup %s does not exist: %w", name, cluster.ErrNotFound)
 	case o.backups[i].Incomplete:
-		return cluster.Backup{}, fmt.Errorf("backup %s was not finished, and cannot be restored: %w", name, cluster.ErrConflict)
+		return cluster.Backup{}, fmt.Errorf("backup %s is incomplete and cannot be restored: %w", name, cluster.ErrConflict)
 	}
 	return o.backups[i], nil
 }
@@ -377,21 +377,22 @@ func (o *office) status() *cluster.BackupsStatus {
 		s.Problem = damage(o.backups, whole, good)
 	case s.Next != 0 && o.looked.Sub(timeOf(s.Next)) > overdue:
 		s.Problem = &cluster.BackupProblem{Reason: cluster.BackupMissed, Message: fmt.Sprintf(
-			"the backup that the schedule wanted at %s UTC is not there yet", timeOf(s.Next).UTC().Format(time.DateTime))}
+			"the backup scheduled for %s UTC is overdue", timeOf(s.Next).UTC().Format(time.DateTime))}
 	case o.logUnread != nil:
 		s.Problem = o.logUnread
 	case good >= 0 && o.settings.LogSeconds > 0 && o.looked.Sub(timeOf(s.ArchivedTo)) > behind:
 		s.Problem = &cluster.BackupProblem{Reason: cluster.BackupLogBehind, Message: fmt.Sprintf(
-			"the log is archived until %s only: the logs of the nodes say why", timeOf(s.ArchivedTo).UTC().Format(time.DateTime))}
+			"the log is archived only up to %s: see the node logs for the cause", timeOf(s.ArchivedTo).UTC().Format(time.DateTime))}
 	}
 	return s
 }
 
 // damage tells that the newest backup is damaged, and which one is not.
 func damage(backups []cluster.Backup, newest, good int) *cluster.BackupProblem {
-	text := backups[newest].Damage + "; no other backup is good: make one now"
+	text := backups[newest].Damage + "; there is no other intact backup: create one now"
 	if good >= 0 {
-		text = fmt.Sprintf("%s; the newest good backup is %s of %s", backups[newest].Damage, backups[good].Name, timeOf(backups[good].Taken).UTC().Format(time.RFC3339))
+		text = fmt.Sprintf("%s; the newest intact backup is %s from %s",
+			backups[newest].Damage, backups[good].Name, timeOf(backups[good].Taken).UTC().Format(time.RFC3339))
 	}
 	return &cluster.BackupProblem{Reason: cluster.BackupDamaged, Message: text}
 }

@@ -213,7 +213,7 @@ func Shipped(ctx context.Context, b bucket.Bucket, clusterID string, now time.Ti
 			continue
 		}
 		if err != nil {
-			return nil, fmt.Errorf("look how far the log is archived: %w", err)
+			return nil, fmt.Errorf("find the end of the archived log: %w", err)
 		}
 		_ = r.Close()
 		for _, p := range index.Parts {

@@ -183,7 +183,7 @@ func openLog(ctx context.Context, b bucket.Bucket, name string) (*logIndex, io.R
 	return index, r, nil
 }
 
-var errBadLog = errors.New("it is no archived log, or not what was written")
+var errBadLog = errors.New("the object is corrupt or is not an archived log")
 
 func readIndex(r io.Reader) (*logIndex, error) {
 	head := make([]byte, logHeader)
@@ -196,7 +196,8 @@ func readIndex(r io.Reader) (*logIndex, error) {
 		return nil, errBadLog
 	case format > logFormat:
 		return nil, &cluster.BackupProblem{Reason: cluster.BackupTooNew, Message: fmt.Sprintf(
-			"the archived log has format %d, and this build reads up to %d: use the version that wrote it, or a later one", format, logFormat)}
+			"the archived log has format %d, but this version supports up to %d: use the version that wrote it, or a newer one",
+			format, logFormat)}
 	}
 	content := make([]byte, length)
 	if _, err := io.ReadFull(r, content); err != nil {

@@ -49,7 +49,8 @@ func (t *trail) replayFrom(s *store.Store, plan *replayPlan, partition uint32, i
 	}
 	for _, half := range r.halves {
 		if _, through, _ := t.cover.from(half.partition, beforeLog, half.at); through < t.until {
-			return damaged(t.manifest.Name, "the log after it does not reach %s: partition %d, which was split from partition %d, is missing",
+			return damaged(t.manifest.Name, "its archived log does not reach %s: partition %d, which was split from partition "+
+				"%d, is missing",
 				moment(t.until), half.partition, partition)
 		}
 		if err := t.replayFrom(half.store, plan, half.partition, beforeLog, half.slots, 0); err != nil {
@@ -91,7 +92,8 @@ func (t *trail) replayParts(r *replay) error {
 			continue
 		}
 		if p.First > r.applied+1 {
-			return damaged(t.manifest.Name, "the log after it has a hole from entry %d to %d of partition %d", r.applied+1, p.First-1, partition)
+			return damaged(t.manifest.Name, "its archived log has a gap from entry %d to %d of partition %d",
+				r.applied+1, p.First-1, partition)
 		}
 		if p.Size > 0 && r.last > r.applied {
 			if err := r.part(t.file.section(p.offset, p.Size)); err != nil {

@@ -103,7 +103,7 @@ func (a tidier) settle(ctx context.Context, name string) (*hour, error) {
 	}
 	err := concurrently(ctx, h.unread(), func(ctx context.Context, _ int, object string) error { return h.readIndex(ctx, a.bucket, object) })
 	if err == nil && h.stale {
-		err = fmt.Errorf("the objects of %s changed while they were read", name)
+		err = fmt.Errorf("the objects of %s changed while they were being read", name)
 	}
 	return h, err
 }

@@ -98,8 +98,8 @@ var goodName = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9_.-]{0,62}$`)
 // CheckName says whether a backup may have a name.
 func CheckName(name string) error {
 	if !goodName.MatchString(name) || name == "latest" {
-		return fmt.Errorf("a backup cannot be called %q: take up to 63 letters, digits, '-', '_' and '.', "+
-			"with no '.' at the beginning, and not 'latest'", name)
+		return fmt.Errorf("invalid backup name %q: use up to 63 letters, digits, '-', '_' and '.'; the name must not start with '.' or "+
+			"be 'latest'", name)
 	}
 	return nil
 }
@@ -114,7 +114,7 @@ func (m *Manifest) Save(ctx context.Context, b bucket.Bucket) error {
 	if errors.Is(err, bucket.ErrExists) {
 		return &cluster.BackupProblem{
 			Reason:  cluster.BackupFailed,
-			Message: fmt.Sprintf("there is a backup called %s already: choose another name, or delete it first", m.Name),
+			Message: fmt.Sprintf("a backup named %s already exists: choose another name, or delete it first", m.Name),
 		}
 	}
 	return err
@@ -127,7 +127,7 @@ func Load(ctx context.Context, b bucket.Bucket, clusterID, name string) (*Manife
 	if errors.Is(err, bucket.ErrNotFound) {
 		return nil, &cluster.BackupProblem{
 			Reason:  cluster.BackupNotFound,
-			Message: fmt.Sprintf("%s has no whole backup %s/%s: 'kvctl backup ls' shows which there are", b, clusterID, name),
+			Message: fmt.Sprintf("%s has no complete backup %s/%s: list the backups with 'kvctl backup ls'", b, clusterID, name),
 		}
 	}
 	if err != nil {
@@ -143,13 +143,13 @@ func parseManifest(content []byte, clusterID, name string) (*Manifest, error) {
 		Version string `json:"version"`
 	}
 	if err := json.Unmarshal(content, &head); err == nil && head.Format > Format {
-		return nil, tooNew(name, head.Version, fmt.Sprintf("it has format %d, this one reads up to %d", head.Format, Format))
+		return nil, tooNew(name, head.Version, fmt.Sprintf("it has format %d, and this version supports up to %d", head.Format, Format))
 	}
 	m := &Manifest{}
 	err := json.Unmarshal(content, m)
 	n := len(m.Partitions) - len(m.Splits)
 	if err == nil && (m.Format < 1 || m.Attempt == "" || m.Name != name || m.ClusterID != clusterID || n <= 0 || n&(n-1) != 0) {
-		err = errors.New("it does not fit its place")
+		err = errors.New("it is inconsistent or does not match its path")
 	}
 	if err != nil {
 		return nil, damaged(name, "its manifest cannot be read: %v", err)

@@ -32,20 +32,21 @@ func ProblemOf(err error) *cluster.BackupProblem {
 	}
 	switch unreached := net.Error(nil); {
 	case errors.Is(err, bucket.ErrNoBucket):
-		return tell(cluster.BackupBucketNotFound, ": make it, or correct the URL of the backups")
+		return tell(cluster.BackupBucketNotFound, ": create it, or correct the backup URL")
 	case errors.Is(err, bucket.ErrKMS):
 		return tell(cluster.BackupCredentialsRefused, ": check the KMS key, and allow kms:GenerateDataKey and kms:Decrypt on it")
 	case errors.Is(err, bucket.ErrRefused):
-		return tell(cluster.BackupCredentialsRefused, ": give keys that may list, read, write and delete there")
+		return tell(cluster.BackupCredentialsRefused, ": use credentials with list, read, write and delete permissions on the "+
+			"backup location")
 	case errors.Is(err, bucket.ErrFull):
-		return tell(cluster.BackupBucketFull, ": make room, or keep fewer backups")
+		return tell(cluster.BackupBucketFull, ": free some space, or keep fewer backups")
 	case errors.Is(err, bucket.ErrWrongRegion):
 		return tell(cluster.BackupBucketNotFound, ": set the bucket's region, or omit it so that it is detected")
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		return tell(cluster.BackupCertificateUntrusted,
 			": check the endpoint, or add the store's CA certificate as ca.crt to the Secret or directory with the credentials")
 	case errors.As(err, &unreached):
-		return tell(cluster.BackupBucketUnreachable, ": it is tried again")
+		return tell(cluster.BackupBucketUnreachable, ": will retry")
 	default:
 		return tell(cluster.BackupFailed, "")
 	}
@@ -55,7 +56,8 @@ func ProblemOf(err error) *cluster.BackupProblem {
 func damaged(name, format string, args ...any) error {
 	return &cluster.BackupProblem{
 		Reason: cluster.BackupDamaged,
-		Message: fmt.Sprintf("backup %s is damaged: %s. Restore another one, and look whether a lifecycle rule of the bucket deletes objects",
+		Message: fmt.Sprintf("backup %s is damaged: %s. Restore a different backup, and check whether a bucket lifecycle rule is "+
+			"deleting objects",
 			name, fmt.Sprintf(format, args...)),
 	}
 }
@@ -63,7 +65,8 @@ func damaged(name, format string, args ...any) error {
 // tooNew returns the problem of a backup that only a later build can read.
 func tooNew(name, version, why string) error {
 	return &cluster.BackupProblem{
-		Reason:  cluster.BackupTooNew,
-		Message: fmt.Sprintf("backup %s was written by ringkv %s, which is newer than this one (%s): restore it with that version or a later one", name, version, why),
+		Reason: cluster.BackupTooNew,
+		Message: fmt.Sprintf("backup %s was written by ringkv %s, which is newer than this version (%s): restore it with that version or "+
+			"a later one", name, version, why),
 	}
 }

@@ -43,14 +43,15 @@ const (
 func BeginRestore(ctx context.Context, place bucket.Bucket, first *cluster.Map, dir string) (*Restoring, error) {
 	clusterID, name, ok := strings.Cut(first.Restore.Backup, "/")
 	if !ok {
-		return nil, notFound("%q names no backup: write CLUSTERID/NAME", first.Restore.Backup)
+		return nil, notFound("invalid backup reference %q: use CLUSTERID/NAME", first.Restore.Backup)
 	}
 	m, err := Load(ctx, place, clusterID, name)
 	if err != nil {
 		return nil, err
 	}
 	if m.BatchFormat > command.LatestFormat {
-		return nil, tooNew(name, m.Version, fmt.Sprintf("its log has format %d, this one reads up to %d", m.BatchFormat, command.LatestFormat))
+		return nil, tooNew(name, m.Version, fmt.Sprintf("its log has format %d, and this version supports up to %d",
+			m.BatchFormat, command.LatestFormat))
 	}
 	r := &Restoring{past: OpenPast(place, m, first.Restore.Until, dir), manifest: m, restore: *first.Restore, partitions: first.Partitions, databases: first.Databases}
 	r.slots, r.old = ring.Divide(first.Partitions, nil), m.Division()
@@ -189,7 +190,8 @@ func (r *Restoring) loadOne(ctx context.Context, old int, run []uint32, stores [
 	case err != nil:
 		return unreadable(r.manifest, old, err)
 	case astray || keys != written && !r.hasLog():
-		return damaged(r.manifest.Name, "the state of partition %d has %d keys, or some that belong elsewhere; %d were written", old, keys, written)
+		return damaged(r.manifest.Name, "the snapshot of partition %d has the wrong number of keys or keys of another partition (%d "+
+			"found, %d written)", old, keys, written)
 	}
 	for _, s := range stores {
 		beside.Share(s)

@@ -54,7 +54,8 @@ func (o *office) start(ctx context.Context, b begun) (*cluster.BackupProgress, e
 		folder := folderOf(o.clusterID, b.Name)
 		switch _, err = read(ctx, place, folder+manifestFile); {
 		case err == nil:
-			return nil, fmt.Errorf("there is a backup %s already: choose another name, or delete it first: %w", b.Name, cluster.ErrConflict)
+			return nil, fmt.Errorf("a backup named %s already exists: choose another name, or delete it first: %w",
+				b.Name, cluster.ErrConflict)
 		case !errors.Is(err, bucket.ErrNotFound):
 			return nil, err
 		}
@@ -65,7 +66,7 @@ func (o *office) start(ctx context.Context, b begun) (*cluster.BackupProgress, e
 		return func(ctx context.Context) error {
 			err := o.make(ctx, place, b.Name)
 			for try := 1; errors.Is(err, errNodeLost) && try < cutsOfBackup; try++ {
-				o.k.o.Logger.Warn("a backup needs another cut", "name", b.Name, "error", err)
+				o.k.o.Logger.Warn("retrying the backup with a new snapshot", "name", b.Name, "error", err)
 				err = o.make(ctx, place, b.Name)
 			}
 			if err != nil && ctx.Err() == nil {
@@ -84,11 +85,11 @@ func (o *office) begin(ctx context.Context, p cluster.BackupProgress, prepare fu
 	o.mu.Lock()
 	if r := o.running; r != nil {
 		o.mu.Unlock()
-		doing := "made"
+		doing := "created"
 		if r.Verifying {
-			doing = "read back"
+			doing = "verified"
 		}
-		return nil, fmt.Errorf("backup %s is being %s: try again when that is done: %w", r.Name, doing, cluster.ErrConflict)
+		return nil, fmt.Errorf("backup %s is being %s: try again when it has finished: %w", r.Name, doing, cluster.ErrConflict)
 	}
 	o.running = &p
 	answer := p
@@ -119,13 +120,14 @@ func (o *office) ended(ctx context.Context, p *cluster.BackupProgress, err error
 	case err == nil:
 		o.failed, o.retry, o.pause = nil, time.Time{}, 0
 	case ctx.Err() != nil || errors.Is(err, cluster.ErrConflict): // nothing is wrong with backups
-		o.k.o.Logger.Info("work with a backup has ended early", "name", p.Name, "error", err)
+		o.k.o.Logger.Info("backup operation interrupted", "name", p.Name, "error", err)
 	default:
 		problem := ProblemOf(err)
 		o.pause = min(max(firstRetry, 2*o.pause), longestRetry)
 		o.failed, o.retry = problem, time.Now().Add(o.pause)
 		o.k.counts.fail(problem.Reason)
-		o.k.o.Logger.Error("work with a backup has failed", "name", p.Name, "verifying", p.Verifying, "reason", problem.Reason, "error", problem.Message)
+		o.k.o.Logger.Error("backup operation failed",
+			"name", p.Name, "verifying", p.Verifying, "reason", problem.Reason, "error", problem.Message)
 	}
 }
 
@@ -176,7 +178,8 @@ func (o *office) make(ctx context.Context, place bucket.Bucket, name string) err
 	if err := o.save(ctx, place, m); err != nil {
 		return err
 	}
-	o.k.o.Logger.Info("backup made", "name", name, "place", place.String(), "keys", keys, "bytes", total, "took", time.Since(began).Round(time.Millisecond))
+	o.k.o.Logger.Info("backup completed",
+		"name", name, "place", place.String(), "keys", keys, "bytes", total, "took", time.Since(began).Round(time.Millisecond))
 	return nil
 }
 
@@ -193,7 +196,8 @@ func (o *office) save(ctx context.Context, place bucket.Bucket, m *Manifest) err
 		attempt = other.Attempt
 	}
 	if err := removeOthers(ctx, place, m, attempt); err != nil {
-		o.k.o.Logger.Warn("what is left of earlier attempts at a backup stays until it is deleted", "name", m.Name, "error", err)
+		o.k.o.Logger.Warn("failed to delete the leftovers of earlier attempts; they remain until the backup is deleted",
+			"name", m.Name, "error", err)
 	}
 	return nil
 }
@@ -219,7 +223,7 @@ func (o *office) clean(place bucket.Bucket, name string) {
 	ctx, cancel := context.WithTimeout(o.ctx, cleanTimeout)
 	defer cancel()
 	if err := Delete(ctx, place, o.clusterID, name); err != nil {
-		o.k.o.Logger.Warn("what is left of a backup that failed could not be deleted; it is tried again after a day", "name", name, "error", err)
+		o.k.o.Logger.Warn("failed to delete the leftovers of a failed backup; will retry after a day", "name", name, "error", err)
 	}
 }
 
@@ -241,7 +245,8 @@ func (o *office) takeUp(ctx context.Context) {
 		return
 	}
 	b.Name = backups[0].Name
-	o.k.o.Logger.Info("a backup is made again: the node that looked after it has stopped, or does not lead any more", "name", b.Name, "attempt", b.Attempts+1)
+	o.k.o.Logger.Info("restarting a backup because the previous backup manager stopped or lost leadership",
+		"name", b.Name, "attempt", b.Attempts+1)
 	_, _ = o.start(ctx, b) // the status tells what went wrong
 }
 
@@ -261,7 +266,7 @@ func (o *office) startVerifying(ctx context.Context, b cluster.Backup) (*cluster
 		// A store takes some more than its keys and values.
 		if need := largest.Bytes + largest.Bytes/2; !o.k.o.Host.HasRoom(need) {
 			return nil, &cluster.BackupProblem{Reason: cluster.BackupNotEnoughRoom, Message: fmt.Sprintf(
-				"backup %s cannot be read back: its largest partition takes %d bytes of memory, which this node does not have free", b.Name, need)}
+				"cannot verify backup %s: its largest partition needs %d bytes of memory, more than this node has free", b.Name, need)}
 		}
 		return func(ctx context.Context) error {
 			unhurried := paced{place, o.k.o.Host.Pace()}

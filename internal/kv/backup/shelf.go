@@ -235,7 +235,7 @@ func missing(m *Manifest, objects map[string]bucket.Object) string {
 		case !there:
 			return name + " is missing"
 		case o.Size != p.Size:
-			return fmt.Sprintf("%s has %d bytes, not %d", name, o.Size, p.Size)
+			return fmt.Sprintf("%s has %d bytes, expected %d", name, o.Size, p.Size)
 		}
 	}
 	return ""

@@ -95,9 +95,9 @@ func (s *state) Read(p []byte) (int, error) {
 	case s.packed.err != nil && s.packed.err != io.EOF: //nolint:errorlint // the end is never wrapped
 		err = fmt.Errorf("read %s: %w", s.name, s.packed.err)
 	case err != io.EOF: //nolint:errorlint // the end is never wrapped
-		err = damaged(s.backup, "%s cannot be unpacked: %v", s.name, err)
+		err = damaged(s.backup, "%s cannot be decompressed: %v", s.name, err)
 	case s.packed.size != s.want.Size || s.packed.crc != s.want.CRC:
-		err = damaged(s.backup, "%s has %d bytes with checksum %08x, and %d with %08x were written",
+		err = damaged(s.backup, "%s has %d bytes with checksum %08x, expected %d bytes with checksum %08x",
 			s.name, s.packed.size, s.packed.crc, s.want.Size, s.want.CRC)
 	}
 	return n, err

@@ -53,7 +53,7 @@ func (t *trail) resolve(ctx context.Context, execute executor) (*resolution, err
 		}
 		for root, txns := range byRoot {
 			if int(root) >= len(t.manifest.Partitions) {
-				return nil, damaged(t.manifest.Name, "the log after it lacks the split that created partition %d", root)
+				return nil, damaged(t.manifest.Name, "its archived log lacks the split that created partition %d", root)
 			}
 			if err := execute(ctx, int(root), txns); err != nil {
 				return nil, err
@@ -105,7 +105,7 @@ func (t *trail) finishes(ctx context.Context, open []unfinished) (map[uint32][][
 			}
 		})
 		if err != nil {
-			return nil, fmt.Errorf("read the decision of a transaction: %w", err)
+			return nil, fmt.Errorf("read the commit record of a transaction: %w", err)
 		}
 	}
 	finishes := map[uint32][][]byte{}

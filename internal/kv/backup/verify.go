@@ -48,7 +48,7 @@ func verifyPartition(ctx context.Context, b bucket.Bucket, m *Manifest, partitio
 		return unreadable(m, partition, err)
 	}
 	if want := m.Partitions[partition]; uint64(s.Len()) != want.Keys || s.Revision() != want.Revision {
-		return damaged(m.Name, "partition %d has %d keys in revision %d, and %d in %d were written",
+		return damaged(m.Name, "partition %d has %d keys at revision %d, expected %d keys at revision %d",
 			partition, s.Len(), s.Revision(), want.Keys, want.Revision)
 	}
 	return nil

@@ -49,17 +49,19 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 		s.Replicas = append(s.Replicas, rs)
 		switch {
 		case rs.State == cluster.ReplicaRefused:
-			s.Problems = append(s.Problems, fmt.Sprintf("the copy of partition %d is refused: %s", rs.Partition, rs.Reason))
+			s.Problems = append(s.Problems, fmt.Sprintf("the replica of partition %d is quarantined: %s", rs.Partition, rs.Reason))
 		case rs.Outdated != "":
 			outdated = append(outdated, rs)
 		case rs.Doubtful && rs.Leader == 0:
-			s.Problems = append(s.Problems, fmt.Sprintf("the copy of partition %d may lack its last writes, and does not vote before all other copies have answered", rs.Partition))
+			s.Problems = append(s.Problems, fmt.Sprintf("the replica of partition %d may be missing its latest writes, and will not vote "+
+				"until all other replicas have responded", rs.Partition))
 		}
 	}
 	n.tellOffspring(s)
 	slices.SortFunc(s.Replicas, func(a, b cluster.ReplicaStatus) int { return cmp.Compare(a.Partition, b.Partition) })
 	if len(outdated) > 0 {
-		s.Problems = append(s.Problems, fmt.Sprintf("kvnode %s is too old for the log of partition %d and %d more: run the build that the other nodes run, or a newer one; the copies are whole, and go on then (%s)",
+		s.Problems = append(s.Problems, fmt.Sprintf("kvnode %s is too old for the log of partition %d and %d more: upgrade it to at "+
+			"least the version of the other nodes; the replicas are intact and will then resume (%s)",
 			n.opts.Version, outdated[0].Partition, len(outdated)-1, outdated[0].Outdated))
 	}
 	return s, nil
@@ -70,10 +72,10 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 func (n *Node) inCluster(id string) error {
 	have := n.clusterID()
 	if have == "" {
-		return fmt.Errorf("this node belongs to no cluster yet: %w", cluster.ErrWrongCluster)
+		return fmt.Errorf("this node is not part of a cluster yet: %w", cluster.ErrWrongCluster)
 	}
 	if have != id {
-		return fmt.Errorf("this node belongs to cluster %q, the request to %q: %w", have, id, cluster.ErrWrongCluster)
+		return fmt.Errorf("this node belongs to cluster %q, but the request is for %q: %w", have, id, cluster.ErrWrongCluster)
 	}
 	return nil
 }
@@ -84,7 +86,8 @@ func (n *Node) CreateReplica(_ context.Context, req cluster.CreateReplica) error
 		return err
 	}
 	if req.ID == 0 || req.ID > cluster.MaxReplicaID || int(req.Partition) >= n.view.Load().m.Count() {
-		return fmt.Errorf("partition %d of %d, replica ID %d of 1 to %d: %w", req.Partition, n.view.Load().m.Count(), req.ID, uint64(cluster.MaxReplicaID), cluster.ErrInvalid)
+		return fmt.Errorf("partition %d (of %d) or replica ID %d (1 to %d) is out of range: %w",
+			req.Partition, n.view.Load().m.Count(), req.ID, uint64(cluster.MaxReplicaID), cluster.ErrInvalid)
 	}
 	n.mapMu.Lock()
 	defer n.mapMu.Unlock()
@@ -93,13 +96,14 @@ func (n *Node) CreateReplica(_ context.Context, req cluster.CreateReplica) error
 	n.replicasMu.RUnlock()
 	switch {
 	case unborn != nil:
-		return fmt.Errorf("partition %d: replica %d has yet to come back: %w", req.Partition, unborn.Replica, cluster.ErrConflict)
+		return fmt.Errorf("partition %d: replica %d is waiting for a pending split: %w", req.Partition, unborn.Replica, cluster.ErrConflict)
 	case have != nil && have.ID() == req.ID:
 		return nil
 	case have != nil:
-		return fmt.Errorf("partition %d: replica %d is still here: %w", req.Partition, have.ID(), cluster.ErrConflict)
+		return fmt.Errorf("partition %d: replica %d is still on this node: %w", req.Partition, have.ID(), cluster.ErrConflict)
 	case req.ID < smallest:
-		return fmt.Errorf("partition %d: replica ID %d was used here before (the next is %d): %w", req.Partition, req.ID, smallest, cluster.ErrConflict)
+		return fmt.Errorf("partition %d: replica ID %d was already used on this node (the next is %d): %w",
+			req.Partition, req.ID, smallest, cluster.ErrConflict)
 	}
 	w, err := replica.Create(req.Partition, req.ID, nil)
 	if err != nil {
@@ -151,12 +155,12 @@ func (n *Node) RemoveReplica(_ context.Context, req cluster.RemoveReplica) error
 		n.replicasMu.RLock()
 		defer n.replicasMu.RUnlock()
 		if n.unborn[req.Partition] != nil {
-			return fmt.Errorf("partition %d: its replica has yet to come back: %w", req.Partition, cluster.ErrConflict)
+			return fmt.Errorf("partition %d: its replica is waiting for a pending split: %w", req.Partition, cluster.ErrConflict)
 		}
 		return nil
 	}
 	if r.ID() != req.ID {
-		return fmt.Errorf("partition %d: replica %d is here, not %d: %w", req.Partition, r.ID(), req.ID, cluster.ErrConflict)
+		return fmt.Errorf("partition %d: this node has replica %d, not %d: %w", req.Partition, r.ID(), req.ID, cluster.ErrConflict)
 	}
 	if err := stillMember(r, req.ConfIndex); err != nil {
 		return err
@@ -172,7 +176,7 @@ func (n *Node) RemoveReplica(_ context.Context, req cluster.RemoveReplica) error
 		s.disown(r)
 	})
 	if owing {
-		return fmt.Errorf("partition %d: its log still has what a partition begins with that was split from it: %w", req.Partition, cluster.ErrConflict)
+		return fmt.Errorf("partition %d: a partition split from it still needs its log: %w", req.Partition, cluster.ErrConflict)
 	}
 	if err := n.writeAndWait(&wal.Write{Partition: req.Partition, Replica: req.ID, Tombstone: req.ID + 1}); err != nil {
 		return err
@@ -191,7 +195,8 @@ func (n *Node) RemoveReplica(_ context.Context, req cluster.RemoveReplica) error
 // if this node knows a later one that has it. 0: it is not known which one it was.
 func stillMember(r *replica.Replica, without uint64) error {
 	if config := r.Status().Config; without != 0 && config.Index > without && config.Has(r.ID()) {
-		return fmt.Errorf("partition %d: replica %d was no member by configuration %d, but is one by the later configuration %d here: %w",
+		return fmt.Errorf("partition %d: replica %d was removed in configuration %d, but is a member of the later configuration %d on "+
+			"this node: %w",
 			r.Partition(), r.ID(), without, config.Index, cluster.ErrConflict)
 	}
 	return nil
@@ -199,7 +204,7 @@ func stillMember(r *replica.Replica, without uint64) error {
 
 // ForceSoleVoter implements cluster.Admin.
 func (n *Node) ForceSoleVoter(_ context.Context, req cluster.SoleVoter) error {
-	n.logger.Warn("asked to make a replica the only voter", "partition", req.Partition, "replica", req.ID)
+	n.logger.Warn("received a request to make a replica the only voter", "partition", req.Partition, "replica", req.ID)
 	return n.onReplica(req.ClusterID, req.Partition, func(r *replica.Replica) error { return r.ForceSoleVoter(&req) })
 }
 

@@ -96,7 +96,7 @@ func TestANodeWithoutAClusterSaysSo(t *testing.T) {
 		"sole":     n.ForceSoleVoter(t.Context(), cluster.SoleVoter{}),
 	} {
 		require.ErrorIs(t, err, cluster.ErrWrongCluster, name)
-		require.ErrorContains(t, err, "this node belongs to no cluster yet", name)
+		require.ErrorContains(t, err, "this node is not part of a cluster yet", name)
 	}
 }
 
@@ -106,9 +106,9 @@ func TestAMapThatNoCoordinatorWouldSendIsRefused(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 2, 2, 2)
 	for reason, change := range map[string]func(m *cluster.Map){
-		"a coordinator raises it by one": func(m *cluster.Map) { m.Revision = math.MaxUint64 },
-		"the map has no members":         func(m *cluster.Map) { m.Members = nil },
-		"names none of the nodes": func(m *cluster.Map) {
+		"each change adds one":           func(m *cluster.Map) { m.Revision = math.MaxUint64 },
+		"the cluster map has no members": func(m *cluster.Map) { m.Members = nil },
+		"lists none of the nodes": func(m *cluster.Map) {
 			m.Members = []cluster.Member{{ID: cluster.NewNodeID(), Name: "n1", State: cluster.MemberActive}}
 		},
 	} {

@@ -204,8 +204,8 @@ func (a *admission) message(v capacity.Verdict) string {
 	case v.Resource == capacity.Storage:
 		return fmt.Sprintf("DISKFULL the volume of node %s is almost full: %s; reads and deletes still work", v.Node, diskAdvice(v))
 	case v.Resource == capacity.Log:
-		return fmt.Sprintf("DISKFULL the volume of node %s has no room for the log until a snapshot is written: "+
-			"try again, or enlarge the volume; reads and deletes still work", v.Node)
+		return fmt.Sprintf("DISKFULL the volume of node %s has no space for the log until a snapshot is written: try again, or enlarge "+
+			"the volume; reads and deletes still work", v.Node)
 	case v.Resource == capacity.Pinned:
 		return fmt.Sprintf("%s Node %s is writing a snapshot that holds %s, and its limit is %s: try again.",
 			command.ErrOOM, v.Node, mebibytes(v.Used), mebibytes(v.Limit))

@@ -59,13 +59,14 @@ func (n *Node) newView(m *cluster.Map, last *view) *view {
 func checkMap(m *cluster.Map) error {
 	switch p := m.Partitions; {
 	case m.ClusterID == "" || m.Revision == 0:
-		return fmt.Errorf("the map has no cluster ID or revision: %w", cluster.ErrInvalid)
+		return fmt.Errorf("the cluster map has no cluster ID or revision: %w", cluster.ErrInvalid)
 	case p < 1 || p > ring.Slots || p&(p-1) != 0:
-		return fmt.Errorf("the map has %d partitions, not a power of two up to %d: %w", p, ring.Slots, cluster.ErrInvalid)
+		return fmt.Errorf("the cluster map has %d partitions, which is not a power of two up to %d: %w", p, ring.Slots, cluster.ErrInvalid)
 	case !m.Databases.IsKnown():
-		return fmt.Errorf("the map says that databases are %q, which this build does not know: run the build of the other nodes: %w", m.Databases, cluster.ErrInvalid)
+		return fmt.Errorf("the cluster map has database layout %q, which this version does not support: run the same version as the "+
+			"other nodes: %w", m.Databases, cluster.ErrInvalid)
 	case len(m.Initial) != p:
-		return fmt.Errorf("the map has %d initial configurations for %d partitions: %w", len(m.Initial), p, cluster.ErrInvalid)
+		return fmt.Errorf("the cluster map has %d initial configurations for %d partitions: %w", len(m.Initial), p, cluster.ErrInvalid)
 	}
 	for p, initial := range m.Initial {
 		if err := checkInitial(initial); err != nil {
@@ -89,11 +90,11 @@ func checkInitial(initial []cluster.Replica) error {
 	for _, r := range initial {
 		switch {
 		case r.ID == 0 || r.ID > maxInitialID:
-			return fmt.Errorf("replica ID %d is not within 1 and %d", r.ID, uint64(maxInitialID))
+			return fmt.Errorf("replica ID %d is not between 1 and %d", r.ID, uint64(maxInitialID))
 		case r.Node == "":
 			return fmt.Errorf("replica %d has no node", r.ID)
 		case ids[r.ID] || nodes[r.Node]:
-			return fmt.Errorf("replica %d or its node %s is there twice", r.ID, r.Node.Short())
+			return fmt.Errorf("replica %d or its node %s is listed twice", r.ID, r.Node.Short())
 		}
 		ids[r.ID], nodes[r.Node] = true, true
 	}
@@ -114,10 +115,11 @@ func (n *Node) checkNext(m *cluster.Map) error {
 		have = v.m.Revision
 	}
 	if m.Revision > have && m.Revision-have > maxRevisions {
-		return fmt.Errorf("the map has revision %d, and this node's has %d: a coordinator raises it by one for each change: %w", m.Revision, have, cluster.ErrInvalid)
+		return fmt.Errorf("the cluster map has revision %d, too far ahead of this node's revision %d (each change adds one): %w",
+			m.Revision, have, cluster.ErrInvalid)
 	}
 	if len(m.Members) == 0 {
-		return fmt.Errorf("the map has no members: %w", cluster.ErrInvalid)
+		return fmt.Errorf("the cluster map has no members: %w", cluster.ErrInvalid)
 	}
 	members := 0
 	for _, r := range n.allReplicas() {
@@ -132,8 +134,9 @@ func (n *Node) checkNext(m *cluster.Map) error {
 		}
 	}
 	if members > 0 {
-		return fmt.Errorf("the map names none of the nodes that hold this node's partitions: it is not of this cluster, or the cluster went on without this node's data, "+
-			"and then its volume can be emptied: %w", cluster.ErrInvalid)
+		return fmt.Errorf("the cluster map lists none of the nodes that hold this node's partitions: either it belongs to another "+
+			"cluster, or the cluster continued without this node's data, in which case you can wipe this node's volume: %w",
+			cluster.ErrInvalid)
 	}
 	return nil
 }
@@ -148,7 +151,8 @@ func (n *Node) PublishMap(_ context.Context, m *cluster.Map) error {
 	have, member := n.view.Load(), n.membership.Load()
 	switch {
 	case member.ClusterID != "" && member.ClusterID != m.ClusterID:
-		return fmt.Errorf("this node belongs to cluster %s, the map to %s: %w", member.ClusterID, m.ClusterID, cluster.ErrWrongCluster)
+		return fmt.Errorf("this node belongs to cluster %s, but the cluster map is for %s: %w",
+			member.ClusterID, m.ClusterID, cluster.ErrWrongCluster)
 	case have != nil && m.Revision <= have.m.Revision && member.Joined:
 		return nil
 	case have != nil && m.Partitions != have.m.Partitions:
@@ -180,7 +184,7 @@ func (n *Node) PublishMap(_ context.Context, m *cluster.Map) error {
 		}
 	}
 	n.useMap(m)
-	n.logger.Info("map taken over", "epoch", m.Epoch, "revision", m.Revision, "members", len(m.Members))
+	n.logger.Info("cluster map applied", "epoch", m.Epoch, "revision", m.Revision, "members", len(m.Members))
 	return nil
 }
 

@@ -27,7 +27,7 @@ type cuts struct {
 // while it is there.
 const maxCuts = 3
 
-var errTooManyCuts = fmt.Errorf("this node already keeps the states of %d backups: %w", maxCuts, cluster.ErrConflict)
+var errTooManyCuts = fmt.Errorf("this node already holds snapshots for %d backups: %w", maxCuts, cluster.ErrConflict)
 
 // cut is what a node has of one.
 type cut struct {
@@ -71,7 +71,7 @@ func (cs *cuts) find(name string, now int64) (*cut, error) {
 	c := cs.open[name]
 	cs.mu.Unlock()
 	if c == nil {
-		return nil, fmt.Errorf("this node does not have the frozen states of the backup any more: %w", cluster.ErrNotFound)
+		return nil, fmt.Errorf("this node no longer has the snapshots for the backup: %w", cluster.ErrNotFound)
 	}
 	c.mu.Lock()
 	c.asked = now
@@ -291,7 +291,7 @@ func (n *Node) OpenCut(_ context.Context, name string, partition uint32) (io.Rea
 	}
 	f := c.take(partition)
 	if f == nil {
-		return nil, fmt.Errorf("the state of partition %d is not here any more: %w", partition, cluster.ErrNotFound)
+		return nil, fmt.Errorf("the snapshot of partition %d is no longer on this node: %w", partition, cluster.ErrNotFound)
 	}
 	return openState{f.Open(), c.ctx}, nil
 }
@@ -305,7 +305,7 @@ type openState struct {
 // Read implements io.Reader.
 func (s openState) Read(p []byte) (int, error) {
 	if s.cut.Err() != nil {
-		return 0, errors.New("the frozen states of the backup were given up")
+		return 0, errors.New("the snapshots for the backup were released")
 	}
 	return s.ReadCloser.Read(p)
 }

@@ -42,7 +42,7 @@ func (n *Node) UploadCut(_ context.Context, u backup.Upload) error {
 		return err
 	}
 	if n.opts.OpenBackups == nil {
-		return fmt.Errorf("this node has no way to a place for backups: %w", cluster.ErrInvalid)
+		return fmt.Errorf("this node is not configured to access a backup location: %w", cluster.ErrInvalid)
 	}
 	place, err := n.opts.OpenBackups(u.Place)
 	if err != nil {
@@ -130,7 +130,7 @@ func (n *Node) uploadState(c *cut, u *backup.Upload, place bucket.Bucket, frozen
 		}
 	}
 	problem := backup.ProblemOf(fmt.Errorf("partition %d: %w", partition, err))
-	n.logger.Warn("a state could not be uploaded", "partition", partition, "reason", problem.Reason, "error", err)
+	n.logger.Warn("failed to upload a backup snapshot", "partition", partition, "reason", problem.Reason, "error", err)
 	c.fail(problem)
 }
 
@@ -228,12 +228,13 @@ func (n *Node) lookAfterCuts(now int64, memory capacity.Usage, starved bool) {
 		c.mu.Unlock()
 		switch {
 		case forgotten:
-			n.logger.Warn("nobody asks for the frozen states of a backup any more: they are given up")
+			n.logger.Warn("released the snapshots of an abandoned backup")
 			n.cuts.close(c.name)
 		case starved, limit > 0 && soon >= limit && used > c.used:
-			n.logger.Warn("the frozen states of a backup are given up: writes need the memory", "used", used, "limit", limit)
+			n.logger.Warn("released the snapshots of a backup because writes need the memory", "used", used, "limit", limit)
 			c.fail(&cluster.BackupProblem{Reason: cluster.BackupNotEnoughRoom, Message: fmt.Sprintf(
-				"node %s gave the backup up because writes needed its memory (%d of %d bytes are in use): make a backup when fewer keys change, or give the nodes more memory",
+				"node %s aborted the backup because writes needed its memory (%d of %d bytes are in use): run the backup when fewer keys "+
+					"are changing, or give the nodes more memory",
 				n.opts.Name, used, limit)})
 		}
 	}

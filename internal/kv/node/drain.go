@@ -25,7 +25,7 @@ func (n *Node) Drain(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("still leading, or asked by other nodes: %w", ctx.Err())
+			return fmt.Errorf("this node still leads partitions or serves requests from other nodes: %w", ctx.Err())
 		case <-n.stopped:
 			return errStopping
 		case <-time.After(n.timing.Tick):

@@ -82,7 +82,7 @@ func (n *Node) forward(leads *cluster.Leadership, c *replica.Request) {
 		return
 	}
 	if errors.Is(err, transport.ErrTooLarge) {
-		c.Call.Out.Error("ERR the command is too large to be sent to the leader of its partition")
+		c.Call.Out.Error("ERR the command is too large to forward to the leader of its partition")
 		n.settle(c, replica.Done)
 		return
 	}

@@ -239,5 +239,5 @@ func TestAnIdentityOfALaterVersionIsLeftAlone(t *testing.T) {
 	s.stop()
 	require.NoError(t, writeJSON(vfs.OS{}, s.dir, identityFile, later))
 	_, err := Open(Options{FS: vfs.OS{}, Dir: s.dir, Logger: slog.New(slog.DiscardHandler)})
-	require.ErrorContains(t, err, "use the kvnode that wrote it, or a newer one")
+	require.ErrorContains(t, err, "use the kvnode version that wrote it, or a newer one")
 }

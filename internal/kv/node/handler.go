@@ -77,7 +77,7 @@ func (n *Node) Snapshot(_ context.Context, from cluster.NodeID, h transport.Snap
 	}
 	var meta replica.SnapshotMeta
 	if err := json.Unmarshal(h.Meta, &meta); err != nil {
-		return fmt.Errorf("decode what goes with a snapshot: %w", err)
+		return fmt.Errorf("decode the snapshot metadata: %w", err)
 	}
 	return r.ReceiveSnapshot(from, replica.SnapshotHeader{
 		Partition: h.Partition, From: h.From, To: h.To, RaftTerm: h.RaftTerm, Term: h.Term, Index: h.Index, Meta: meta,

@@ -36,7 +36,8 @@ func loadIdentity(fs vfs.FS, dir string) (identity, error) {
 	switch {
 	case err == nil:
 		if id.FormatVersion != formatVersion {
-			return id, fmt.Errorf("%s has format version %d, this program knows %d: use the kvnode that wrote it, or a newer one",
+			return id, fmt.Errorf("%s has format version %d, but this binary supports %d: use the kvnode version that wrote it, or "+
+				"a newer one",
 				path.Join(dir, identityFile), id.FormatVersion, formatVersion)
 		}
 		if len(id.NodeID) != 40 {
@@ -52,7 +53,8 @@ func loadIdentity(fs vfs.FS, dir string) (identity, error) {
 	}
 	for _, n := range names {
 		if n == logDir || n == mapFile {
-			return id, fmt.Errorf("%s holds %s but no %s: this is not an empty volume and not a whole one; restore the file or empty the volume",
+			return id, fmt.Errorf("%s contains %s but no %s, so the volume is neither empty nor complete: restore the file or "+
+				"wipe the volume",
 				dir, n, identityFile)
 		}
 	}

@@ -18,7 +18,7 @@ var (
 func (n *Node) Key(_ context.Context, key []byte) (*cluster.KeyStatus, error) {
 	v := n.view.Load()
 	if v == nil {
-		return nil, fmt.Errorf("this node belongs to no cluster yet: %w", cluster.ErrNotFound)
+		return nil, fmt.Errorf("this node is not part of a cluster yet: %w", cluster.ErrNotFound)
 	}
 	slot := ring.Slot(key)
 	s := &cluster.KeyStatus{Node: n.id, Slot: slot, Partition: v.router.Partition(slot)}

@@ -7,10 +7,10 @@ import (
 )
 
 var (
-	descBudget         = desc("budget_bytes", "Memory that requests, replies and messages of clients may take; 0 means no limit.")
-	descBudgetUsed     = desc("budget_used_bytes", "Memory that requests, replies and messages of clients take.", "kind")
-	descBudgetWaiting  = desc("budget_waiting", "Requests that wait for memory from the budget.")
-	descBudgetRefusals = desc("budget_refusals_total", "Requests refused and clients disconnected because the budget was used up.")
+	descBudget         = desc("budget_bytes", "Memory limit for client requests, replies and pub/sub messages; 0 means no limit.")
+	descBudgetUsed     = desc("budget_used_bytes", "Memory used by client requests, replies and pub/sub messages.", "kind")
+	descBudgetWaiting  = desc("budget_waiting", "Requests waiting for memory from the budget.")
+	descBudgetRefusals = desc("budget_refusals_total", "Requests rejected and clients disconnected because the budget was exhausted.")
 )
 
 func collectBudget(b *budget.Budget, ch chan<- prometheus.Metric) {

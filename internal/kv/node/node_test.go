@@ -266,7 +266,7 @@ func TestWithoutAQuorumAWriteIsRefusedAndNotExecutedLater(t *testing.T) {
 	first.Client, again.Deadline = client, time.Now().Add(patience)
 	seats[0].node.Submit([]*command.Call{first, again})
 	client.Leave()
-	require.Contains(t, string(first.Wait()), "the client has left: the command was not executed")
+	require.Contains(t, string(first.Wait()), "the client has disconnected: the command was not executed")
 	seats[1].start()
 	require.Equal(t, ":1\r\n", string(again.Wait()))
 	require.Equal(t, "$-1\r\n", seats[0].do("GET", "k"))

@@ -90,7 +90,7 @@ func Open(o Options) (*Node, error) {
 
 func (n *Node) open() error {
 	if err := n.fs.MkdirAll(n.dir); err != nil {
-		return fmt.Errorf("make the data directory: %w", err)
+		return fmt.Errorf("create the data directory: %w", err)
 	}
 	var err error
 	if n.lock, err = n.fs.Lock(path.Join(n.dir, lockFile)); err != nil {
@@ -125,8 +125,8 @@ func (n *Node) open() error {
 	}
 	n.membership.Store(&member)
 	if m != nil && member.ClusterID == "" {
-		return fmt.Errorf("%s has a cluster map but its log does not know the cluster: the log was lost; "+
-			"empty the volume so that the node comes back as a new one", n.dir)
+		return fmt.Errorf("%s has a cluster map, but its log has no cluster membership record, so the log was lost: wipe the volume so "+
+			"that the node rejoins as a new node", n.dir)
 	}
 	n.stalls.clock, n.stalls.broadcast, n.stalls.extend = n.clock, n.replyToAll, n.extendForwards
 	if n.opts.Driver == nil {
@@ -172,16 +172,16 @@ func (n *Node) revive(found *wal.Recovery, m *cluster.Map) error {
 		n.tombstones[p] = id
 	}
 	if found.Cut != nil {
-		n.logger.Warn("the log ended in an unfinished write, which was cut", "segment", found.Cut.Segment,
+		n.logger.Warn("truncated an incomplete write at the end of the log", "segment", found.Cut.Segment,
 			"offset", found.Cut.Offset, "bytes", found.Cut.Bytes)
 	}
 	for _, d := range found.Damage {
-		n.logger.Error("the log is damaged; replicas that could have lost something are refused", "segment", d.Segment,
+		n.logger.Error("the log is damaged; replicas that may have lost entries are quarantined", "segment", d.Segment,
 			"offset", d.Offset, "records", d.Records, "reason", d.Reason)
 	}
 	if found.MetaStale != nil && !n.membership.Load().Joined {
-		return fmt.Errorf("the log lost the record of which cluster this node belongs to (segment %d, offset %d: %s): "+
-			"empty the volume so that the node comes back as a new one", found.MetaStale.Segment, found.MetaStale.Offset, found.MetaStale.Reason)
+		return fmt.Errorf("the log has lost this node's cluster membership record (segment %d, offset %d: %s): wipe the volume so that "+
+			"the node rejoins as a new node", found.MetaStale.Segment, found.MetaStale.Offset, found.MetaStale.Reason)
 	}
 	if m == nil && !n.membership.Load().Joined {
 		return nil // what there is comes from a restore that was cut short, and begins anew
@@ -268,7 +268,7 @@ func (n *Node) startReplica(o replica.Options, rec *wal.Replica) error {
 		return err
 	}
 	if err != nil {
-		n.logger.Error("replica refused", "partition", o.Partition, "replica", o.ID, "error", err)
+		n.logger.Error("replica quarantined", "partition", o.Partition, "replica", o.ID, "error", err)
 		r = replica.NewRefused(o, err.Error())
 	}
 	n.addReplica(r)

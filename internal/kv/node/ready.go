@@ -29,16 +29,17 @@ func (n *Node) Ready() (bool, string) {
 	case n.isRestoring(v):
 		return false, n.restoreReport()
 	case v == nil:
-		return false, "waiting to be taken into a cluster"
+		return false, "waiting to join a cluster"
 	case n.draining.Load():
-		return false, "stopping: leaderships are handed over"
+		return false, "stopping: transferring leadership"
 	case n.waitsForUsers():
-		return false, "waiting for users: nobody is let in before there are any"
+		return false, "waiting for the user list: logins are rejected until it arrives"
 	case n.serves(v) || n.servedLately():
 		return true, ""
 	}
 	missing, _ := v.routing.leaderless()
-	return false, fmt.Sprintf("this node can serve no key: %d of %d partitions have no known leader, and the nodes that lead the others cannot be reached",
+	return false, fmt.Sprintf("this node cannot serve any key: %d of %d partitions have no known leader, and the leaders of the others "+
+		"are unreachable",
 		missing, v.routing.total())
 }
 

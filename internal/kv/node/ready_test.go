@@ -33,9 +33,9 @@ func TestANodeIsReadyWhileItCanServeAnything(t *testing.T) {
 		"one of two partitions has no leader":   {leaders: [2]cluster.NodeID{"b", ""}, up: map[cluster.NodeID]bool{"b": true}},
 		"it leads something, and is cut off":    {leaders: [2]cluster.NodeID{"self", "b"}},
 		"it has just started":                   {reason: "2 of 2 partitions have no known leader"},
-		"it leads nothing, and is cut off":      {leaders: [2]cluster.NodeID{"b", ""}, reason: "this node can serve no key: 1 of 2 partitions"},
+		"it leads nothing, and is cut off":      {leaders: [2]cluster.NodeID{"b", ""}, reason: "this node cannot serve any key: 1 of 2 partitions"},
 		"there was a leader a moment ago":       {served: now - time.Second},
-		"there has been no leader for a minute": {served: now - time.Minute, reason: "this node can serve no key"},
+		"there has been no leader for a minute": {served: now - time.Minute, reason: "this node cannot serve any key"},
 		"it stops":                              {leaders: [2]cluster.NodeID{"self", "self"}, draining: true, reason: "stopping"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -23,7 +23,7 @@ func TestACallToAReplicaThatIsBeingRemovedIsTriedElsewhere(t *testing.T) {
 	for _, args := range [][]string{{"SET", "k", "w"}, {"GET", "k"}} {
 		c := seat.newCall(args...)
 		c.Deadline = time.Now().Add(200 * time.Millisecond)
-		require.Contains(t, seat.submit(c), "has no leader that answers: the command was not executed")
+		require.Contains(t, seat.submit(c), "has no reachable leader: the command was not executed")
 	}
 }
 

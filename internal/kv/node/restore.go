@@ -123,7 +123,7 @@ func (r *restoring) attempt() {
 		r.forget()
 	case r.ctx.Err() == nil: // else the node stops
 		problem := backup.ProblemOf(err)
-		n.logger.Error("a backup could not be restored; it is tried again", "reason", problem.Reason, "error", problem.Message)
+		n.logger.Error("failed to restore the backup; will retry", "reason", problem.Reason, "error", problem.Message)
 		r.progress.Problem = problem
 		r.again = now + restorePause.Nanoseconds()
 	}
@@ -169,7 +169,7 @@ func (n *Node) enterRestored(r *restoring) error {
 	}
 	n.useMap(r.m)
 	n.restore.work.Store(nil)
-	n.logger.Info("the backup is restored here; the node serves when all others have theirs", "backup", r.m.Restore.Backup)
+	n.logger.Info("restored this node's part of the backup; waiting for the other nodes", "backup", r.m.Restore.Backup)
 	return nil
 }
 
@@ -254,7 +254,7 @@ func (n *Node) restoreReport() string {
 	case p.Problem != nil:
 		return "restoring a backup: " + p.Problem.Message
 	case p.Finished:
-		return "restoring a backup: this node has its part, and waits for others"
+		return "restoring a backup: this node has finished and is waiting for the others"
 	}
 	return fmt.Sprintf("restoring a backup: %d of %d MB", p.Done>>20, p.Total>>20)
 }

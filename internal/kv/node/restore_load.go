@@ -71,10 +71,12 @@ func (r *restoring) hasRoomFor(from *backup.Restoring, partitions []uint32) erro
 	}
 	const unit = 1 << 20
 	if limit := n.MemoryLimit(); limit > 0 && memory > limit {
-		return problem("its part needs %d MiB of memory, and data may take %d: give the nodes more memory, or make the cluster anew with more of them", memory/unit, limit/unit)
+		return problem("its part of the backup needs %d MiB of memory, but the limit for data is %d MiB: give the nodes more memory, or "+
+			"recreate the cluster with more nodes", memory/unit, limit/unit)
 	}
 	if usage := n.log.Usage(); usage.Total > 0 && disk > usage.Free {
-		return problem("its part needs %d MiB on the volume, which has %d free: give the nodes larger volumes, or make the cluster anew with more nodes", disk/unit, usage.Free/unit)
+		return problem("its part of the backup needs %d MiB on the volume, but only %d MiB is free: give the nodes larger volumes, or "+
+			"recreate the cluster with more nodes", disk/unit, usage.Free/unit)
 	}
 	return nil
 }
@@ -165,7 +167,7 @@ func (r *restoring) forget() {
 	n := r.node
 	for _, c := range r.first {
 		if err := n.fs.Remove(path.Join(n.log.SnapshotDir(), c.write.Snapshot.File)); err != nil {
-			n.logger.Warn("a snapshot that is not needed could not be deleted; the next start does it", "error", err)
+			n.logger.Warn("failed to delete an unused snapshot; it will be deleted at the next start", "error", err)
 		}
 	}
 }

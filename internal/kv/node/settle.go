@@ -83,7 +83,8 @@ func (n *Node) settle(c *replica.Request, o replica.Outcome) {
 
 // failUnknown completes a call of this node's own that may have been executed.
 func (n *Node) failUnknown(c *replica.Request) {
-	n.fail(c, fmt.Sprintf(command.UnknownResult+" partition %d did not confirm in time: the command may have been executed or not", c.Partition))
+	n.fail(c, fmt.Sprintf(command.UnknownResult+" partition %d did not confirm in time: the command may or may not have been executed",
+		c.Partition))
 }
 
 // reply completes a call of this node's own with the reply that it has.
@@ -116,7 +117,8 @@ func (n *Node) later(v *view, c *replica.Request) {
 	case isErrand(c) && !inVain:
 		n.afterFunc(retryAfter, func() { n.send(c, false) }) // it waits for nobody
 	case left:
-		n.fail(c, fmt.Sprintf(command.ClusterDown+" partition %d has no leader that answers, and the client has left: the command was not executed", c.Partition))
+		n.fail(c, fmt.Sprintf(command.ClusterDown+" partition %d has no reachable leader, and the client has disconnected: the command "+
+			"was not executed", c.Partition))
 	case !late:
 		c.Waited = true
 		if n.waiting.join(c) {
@@ -125,7 +127,7 @@ func (n *Node) later(v *view, c *replica.Request) {
 	case c.Call.Cluster && n.moved(v, v.routing.leader(c.Partition), c):
 		n.reply(c) // where the client is sent now is not known to answer from here
 	default:
-		n.fail(c, fmt.Sprintf(command.ClusterDown+" partition %d has no leader that answers: the command was not executed", c.Partition))
+		n.fail(c, fmt.Sprintf(command.ClusterDown+" partition %d has no reachable leader: the command was not executed", c.Partition))
 	}
 }
 

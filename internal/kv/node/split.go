@@ -23,7 +23,7 @@ func (n *Node) SplitPartition(_ context.Context, req cluster.SplitPartition) err
 	}
 	m := n.view.Load().m
 	if i := int(req.Into) - m.Partitions; i < 0 || i >= len(m.Splits) || m.Splits[i].Parent != req.Partition {
-		return fmt.Errorf("the map here does not say that partition %d is split into %d: %w", req.Partition, req.Into, cluster.ErrConflict)
+		return fmt.Errorf("this node's cluster map has no split of partition %d into %d: %w", req.Partition, req.Into, cluster.ErrConflict)
 	}
 	if n.view.Load().division.Exists(req.Into) {
 		return nil
@@ -60,7 +60,7 @@ func (n *Node) startOffspring(p *replica.Offspring, rec *wal.Replica, isNew bool
 		o.Newborn = p
 	}
 	if err := n.startReplica(o, rec); err != nil {
-		n.logger.Error("the new partition does not start", "partition", p.Partition, "error", err)
+		n.logger.Error("failed to start the new partition", "partition", p.Partition, "error", err)
 		return
 	}
 	n.replicasMu.Lock()
@@ -97,7 +97,7 @@ func awaitsParent(rec *wal.Replica, found *wal.Recovery) (waits bool, problem st
 	parent := found.Replicas[from.Partition]
 	if _, refused := found.Refused[from.Partition]; refused || parent == nil || parent.Last < from.Index ||
 		parent.Snapshot != nil && parent.Snapshot.Index >= from.Index {
-		return false, fmt.Sprintf("it was split from partition %d, and the log there has no more what it began with", from.Partition)
+		return false, fmt.Sprintf("it was split from partition %d, whose log no longer has the state from before the split", from.Partition)
 	}
 	return true, ""
 }

@@ -59,7 +59,8 @@ func (n *Node) Submit(calls []*command.Call) {
 // start sends a call, or each of its parts, to its partition, or adds it to the batch.
 func (n *Node) start(v *view, b *batch, c *command.Call, deadline int64) {
 	if format := c.Spec.NeededFormat(c.Args); format > v.m.Format() {
-		c.Fail(fmt.Sprintf("ERR '%s' can be used when all nodes run a build that knows it: until then those that do not could not follow (it needs format %d of the log, the cluster has %d)",
+		c.Fail(fmt.Sprintf("ERR '%s' is unavailable until every node runs a version that supports it (it needs log format %d, and the "+
+			"cluster uses %d)",
 			c.Spec.FullName, format, v.m.Format()))
 		return
 	}

@@ -177,7 +177,7 @@ func (x *left) carryOut(n *Node, deadline int64) {
 			slot, hasKey = router.KeySlot(&command.Call{Spec: spec, Args: args})
 		}
 		if !hasKey {
-			n.logger.Error("a transaction over several partitions cannot be finished by this build", "partition", x.partition)
+			n.logger.Error("this version cannot complete a cross-partition transaction", "partition", x.partition)
 			return
 		}
 		n.insist(router.Partition(slot), spec, args, deadline, func(reply []byte) {

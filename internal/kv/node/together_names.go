@@ -15,7 +15,8 @@ var keysSpec = catalog.Commands.Lookup([]byte("keys"))
 // bring finds out what was lacking, and begins again with it.
 func (t *together) bring() {
 	if len(t.plan.Missing) > maxListed {
-		t.refuse(fmt.Sprintf("ERR it needs more than %d keys that it does not name: use a database that is whole, as SELECT 1 does", maxListed))
+		t.refuse(fmt.Sprintf("ERR the command accesses more than %d undeclared keys: use a single-partition database (SELECT 1)",
+			maxListed))
 		return
 	}
 	t.reached = append(t.reached, t.plan.Missing...)
@@ -44,7 +45,7 @@ func (t *together) list(patterns [][]byte) {
 			t.answer(ask.Out.Buf)
 			return
 		case len(names) > maxListed:
-			t.refuse(fmt.Sprintf("ERR more than %d keys match '%s': use a database that is whole, as SELECT 1 does", maxListed, pattern))
+			t.refuse(fmt.Sprintf("ERR more than %d keys match '%s': use a single-partition database (SELECT 1)", maxListed, pattern))
 			return
 		}
 		for _, name := range names {

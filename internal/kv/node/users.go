@@ -86,7 +86,7 @@ func (n *Node) useUsers(next *access.Users) {
 		f(next)
 	}
 	if next.Revision() > 0 {
-		n.logger.Info("users are in force", "revision", next.Revision(), "mode", next.Mode())
+		n.logger.Info("user list applied", "revision", next.Revision(), "mode", next.Mode())
 	}
 }
 
@@ -108,7 +108,7 @@ func (n *Node) loadUsers() {
 		found, err = access.Decode(document)
 	}
 	if err != nil {
-		n.logger.Error("the users on the volume cannot be read: nobody is let in until another node tells them", "file", usersFile, "error", err)
+		n.logger.Error("cannot read the user list on the volume: rejecting logins until a peer sends it", "file", usersFile, "error", err)
 		n.users.inForce.Store(access.Closed())
 		return
 	}
@@ -160,7 +160,8 @@ func (n *Node) learnUsers(document []byte) {
 	next, err := access.Decode(document)
 	if err != nil {
 		n.users.unreadable = document
-		n.logger.Error("this build cannot read the users that another node sent: those of before stay in force; run the kvnode that the other nodes run, or a newer one", "error", err)
+		n.logger.Error("this version cannot read the user list that a peer sent, so the previous list stays in effect: upgrade kvnode to "+
+			"at least the version of the other nodes", "error", err)
 		return
 	}
 	if have := n.Users().Revision(); next.Revision() > have || next.Revision() == have && !bytes.Equal(document, n.users.document) {
@@ -193,7 +194,7 @@ func (n *Node) saveUsers() {
 		return
 	}
 	if err := writeJSON(n.fs, n.dir, usersFile, json.RawMessage(n.users.document)); err != nil {
-		n.logger.Warn("the users are in force, and could not be written to the volume; it is tried again", "error", err)
+		n.logger.Warn("applied the user list, but failed to write it to the volume; will retry", "error", err)
 		return
 	}
 	n.users.unsaved = false
@@ -207,7 +208,7 @@ func (n *Node) restoreUsers(stored uint64, now int64) {
 		return
 	}
 	n.users.restored = now
-	n.logger.Warn("partition 0 has forgotten the newest users; they are put back", "revision", have.Revision(), "stored", stored)
+	n.logger.Warn("partition 0 has lost the latest user list; restoring it", "revision", have.Revision(), "stored", stored)
 	spec, args := operations.SetUsers(stored, have.Revision(), n.users.document)
 	n.Submit([]*command.Call{command.NewCall(spec, args, 2)})
 }

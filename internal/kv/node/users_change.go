@@ -42,7 +42,7 @@ func (n *Node) ChangeUsers(ctx context.Context, c cluster.ChangeUsers) (*cluster
 
 // errUsersUnknown is the error for a change that somebody else's may have hidden, or that nobody
 // waited for.
-var errUsersUnknown = errors.New("the users may have been changed or not: look at them before you try again")
+var errUsersUnknown = errors.New("the users may or may not have been changed: check them before you retry")
 
 // StartChangeUsers is ChangeUsers for who does not wait: done is called once, on any goroutine.
 func (n *Node) StartChangeUsers(c cluster.ChangeUsers, limit time.Duration, done func(*cluster.UsersStatus, error)) {
@@ -92,9 +92,11 @@ func (n *Node) usersTooNew(m *cluster.Map, format int) error {
 		}
 	}
 	if self := m.Member(n.id); len(old) == 0 || self != nil && self.BatchFormat < format {
-		return notYet("the coordinator has not found out yet that the nodes know users: try again in a few seconds. If that does not help, it is older than the nodes: upgrade it")
+		return notYet("the coordinator has not yet detected that the nodes support users: try again in a few seconds, and upgrade the " +
+			"coordinator if the error persists")
 	}
-	return notYet("users need all nodes to run a build that knows them, or whoever talks to the others would get in: upgrade " + strings.Join(old, ", ") + " first")
+	return notYet("every node must run a version that supports users, because older nodes would not enforce " +
+		"them: upgrade " + strings.Join(old, ", ") + " first")
 }
 
 // notYet is an error for what the cluster cannot do before something has changed.
@@ -212,11 +214,12 @@ func (u *usersChange) giveUp(why string) {
 	names, lags := strings.CutPrefix(why, operations.NotInForce)
 	switch {
 	case lags && u.sure:
-		u.done(nil, fmt.Errorf("the users are changed, and not in force yet on%s: look at what keeps that node, and repeat the change to be sure", names))
+		u.done(nil, fmt.Errorf("the users were changed, but the change is not yet applied on%s: check that node, and repeat the change "+
+			"to confirm it", names))
 	case u.made != nil:
 		u.done(nil, fmt.Errorf("%w: %s", errUsersUnknown, why))
 	case lags:
-		u.done(nil, fmt.Errorf("the users were not changed: the change before is not in force yet on%s", names))
+		u.done(nil, fmt.Errorf("the users were not changed: the previous change is not yet applied on%s", names))
 	default:
 		u.done(nil, fmt.Errorf("the users were not changed: %s", why))
 	}

@@ -145,7 +145,7 @@ func TestANewNodeLetsNobodyInBeforeItKnowsTheUsers(t *testing.T) {
 	require.Nil(t, late.node.Users().Anonymous())
 	ready, why := late.node.Ready()
 	require.False(t, ready)
-	require.Contains(t, why, "waiting for users")
+	require.Contains(t, why, "waiting for the user list")
 	publish(t, m, seats[0])
 	require.Eventually(t, func() bool { return late.letsIn("ann", "secret-of-ann") }, patience, time.Millisecond)
 }
@@ -171,7 +171,7 @@ func TestUsersWaitForMembersThatCannotReadThem(t *testing.T) {
 	require.NoError(t, err, "nothing changes")
 	require.Zero(t, status.Revision)
 	_, err = seats[0].node.ChangeUsers(t.Context(), setUser("ann", "on"))
-	require.ErrorContains(t, err, "it is older than the nodes")
+	require.ErrorContains(t, err, "upgrade the coordinator")
 	require.ErrorIs(t, err, cluster.ErrConflict)
 	m = m.Clone()
 	m.Revision, m.Member(seats[0].node.ID()).BatchFormat = 2, 2
@@ -179,7 +179,7 @@ func TestUsersWaitForMembersThatCannotReadThem(t *testing.T) {
 	_, err = seats[0].node.ChangeUsers(t.Context(), setUser("ann", "on"))
 	require.ErrorContains(t, err, "upgrade b, c first")
 	spec, args := operations.SetUsers(0, 1, nil)
-	require.Contains(t, seats[0].call(spec, args), "-ERR 'ringkv.users.set' can be used when all nodes run a build that knows it")
+	require.Contains(t, seats[0].call(spec, args), "-ERR 'ringkv.users.set' is unavailable until every node runs a version that supports it")
 
 	m = m.Clone()
 	m.Revision, m.BatchFormat = 3, 2

@@ -19,7 +19,7 @@ func (r *Replica) apply(entries []*raftpb.Entry) bool {
 	}
 	for _, e := range entries {
 		if e.GetIndex() != r.applied+1 {
-			r.refuse(fmt.Errorf("entry %d was handed out after entry %d", e.GetIndex(), r.applied))
+			r.refuse(fmt.Errorf("entry %d was delivered after entry %d", e.GetIndex(), r.applied))
 			return false
 		}
 		newTerm := e.GetTerm() != r.appliedTerm
@@ -180,7 +180,7 @@ func (r *Replica) applyConfChange(e *raftpb.Entry) error {
 	r.commits.changing = false
 	ctx, err := acceptable(&r.config, &cc)
 	if err != nil {
-		r.logger.Warn("configuration change refused", "index", e.GetIndex(), "error", err)
+		r.logger.Warn("configuration change rejected", "index", e.GetIndex(), "error", err)
 		return nil
 	}
 	r.config = configOf(r.rn.ApplyConfChange(&cc), e.GetIndex(), &r.config, ctx.Nodes)
@@ -205,7 +205,7 @@ func (r *Replica) ChangeConfig(req *cluster.ChangeConfig) error {
 		return fmt.Errorf("partition %d: %w", r.partition, cluster.ErrNotLeader)
 	}
 	if r.appliedTerm != r.raftTerm {
-		return fmt.Errorf("partition %d: the leader has just been elected: %w", r.partition, cluster.ErrConflict)
+		return fmt.Errorf("partition %d: the leader was just elected: %w", r.partition, cluster.ErrConflict)
 	}
 	cc, err := confChange(&r.config, req)
 	if err != nil {
@@ -226,7 +226,7 @@ func (r *Replica) TransferLeader(to uint64) error {
 	case !r.leading || !r.running():
 		return fmt.Errorf("partition %d: %w", r.partition, cluster.ErrNotLeader)
 	case !contains(r.config.Voters, to):
-		return fmt.Errorf("partition %d: replica %d is no voter: %w", r.partition, to, cluster.ErrInvalid)
+		return fmt.Errorf("partition %d: replica %d is not a voter: %w", r.partition, to, cluster.ErrInvalid)
 	case to == r.id:
 		return nil
 	}

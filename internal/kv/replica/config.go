@@ -31,7 +31,7 @@ func confChange(c *cluster.Config, req *cluster.ChangeConfig) (*raftpb.ConfChang
 			req.Partition, c.Index, req.ExpectedIndex, cluster.ErrConflict)
 	}
 	if c.Joint() {
-		return nil, fmt.Errorf("partition %d: another change is under way: %w", req.Partition, cluster.ErrConflict)
+		return nil, fmt.Errorf("partition %d: another configuration change is in progress: %w", req.Partition, cluster.ErrConflict)
 	}
 	cc := &raftpb.ConfChangeV2{}
 	add := func(t raftpb.ConfChangeType, id uint64) {
@@ -40,7 +40,7 @@ func confChange(c *cluster.Config, req *cluster.ChangeConfig) (*raftpb.ConfChang
 	next := c.NextReplicaID
 	for _, l := range req.AddLearners {
 		if l.ID < next || l.Node == "" {
-			return nil, fmt.Errorf("partition %d: replica ID %d is used up (next is %d): %w",
+			return nil, fmt.Errorf("partition %d: replica ID %d was already used (next is %d): %w",
 				req.Partition, l.ID, next, cluster.ErrConflict)
 		}
 		if holds(c, l.Node) {
@@ -56,7 +56,7 @@ func confChange(c *cluster.Config, req *cluster.ChangeConfig) (*raftpb.ConfChang
 	voters := len(c.Voters)
 	for _, id := range req.Promote {
 		if !contains(c.Learners, id) {
-			return nil, fmt.Errorf("partition %d: replica %d is no learner: %w", req.Partition, id, cluster.ErrInvalid)
+			return nil, fmt.Errorf("partition %d: replica %d is not a learner: %w", req.Partition, id, cluster.ErrInvalid)
 		}
 		voters++
 		add(raftpb.ConfChangeAddNode, id)
@@ -66,15 +66,15 @@ func confChange(c *cluster.Config, req *cluster.ChangeConfig) (*raftpb.ConfChang
 		case contains(c.Voters, id):
 			voters--
 		case !contains(c.Learners, id):
-			return nil, fmt.Errorf("partition %d: replica %d is no member: %w", req.Partition, id, cluster.ErrInvalid)
+			return nil, fmt.Errorf("partition %d: replica %d is not a member: %w", req.Partition, id, cluster.ErrInvalid)
 		}
 		add(raftpb.ConfChangeRemoveNode, id)
 	}
 	if len(cc.Changes) == 0 {
-		return nil, fmt.Errorf("partition %d: the change names nothing: %w", req.Partition, cluster.ErrInvalid)
+		return nil, fmt.Errorf("partition %d: the change is empty: %w", req.Partition, cluster.ErrInvalid)
 	}
 	if voters < 1 {
-		return nil, fmt.Errorf("partition %d: the change leaves no voter: %w", req.Partition, cluster.ErrInvalid)
+		return nil, fmt.Errorf("partition %d: the change would remove every voter: %w", req.Partition, cluster.ErrInvalid)
 	}
 	if err := possible(c, cc); err != nil {
 		return nil, fmt.Errorf("partition %d: %w: %w", req.Partition, err, cluster.ErrInvalid)
@@ -102,7 +102,8 @@ func acceptable(c *cluster.Config, cc *raftpb.ConfChangeV2) (changeContext, erro
 		return ctx, fmt.Errorf("decode the context of a configuration change: %w", err)
 	}
 	if ctx.Expected != c.Index || c.Joint() {
-		return ctx, fmt.Errorf("made for configuration %d, found %d: %w", ctx.Expected, c.Index, cluster.ErrConflict)
+		return ctx, fmt.Errorf("the change is based on configuration %d, but the current one is %d: %w",
+			ctx.Expected, c.Index, cluster.ErrConflict)
 	}
 	return ctx, possible(c, cc)
 }
@@ -113,11 +114,11 @@ func tracked(c *cluster.Config) (tracker.ProgressTracker, error) {
 	t, state := tracker.MakeProgressTracker(1, 0), confState(c)
 	config, progress, err := confchange.Restore(confchange.Changer{Tracker: t, LastIndex: 1}, state)
 	if err != nil {
-		return t, fmt.Errorf("impossible configuration %v: %w", state, err)
+		return t, fmt.Errorf("invalid configuration %v: %w", state, err)
 	}
 	t.Config, t.Progress = config, progress
 	if err := state.Equivalent(t.ConfState()); err != nil {
-		return t, fmt.Errorf("impossible configuration: %w", err)
+		return t, fmt.Errorf("invalid configuration: %w", err)
 	}
 	return t, nil
 }

@@ -92,7 +92,7 @@ func (r *Replica) Doubtful() bool { return r.doubt.open.Load() }
 
 // beginDoubt notes that the log was cut.
 func (r *Replica) beginDoubt() {
-	r.logger.Warn("the log was cut at its end: this copy does not vote before it knows that it has forgotten nothing")
+	r.logger.Warn("the end of the log was truncated: this replica will not vote until it confirms that no entries were lost")
 	last := r.log.LastIndex()
 	term, _ := r.log.Term(last) // 0 for an empty log
 	r.doubt.durable = position{term, last}
@@ -257,7 +257,7 @@ func (r *Replica) stored(w *wal.Write) {
 func (r *Replica) settleDoubt() {
 	d := &r.doubt
 	if d.hasFloor && d.durable.reaches(d.floor) {
-		r.logger.Info("this copy has all that it can have confirmed", "term", d.floor.term, "index", d.floor.index)
+		r.logger.Info("this replica has recovered every entry that it may have acknowledged", "term", d.floor.term, "index", d.floor.index)
 		r.endDoubt()
 	}
 }

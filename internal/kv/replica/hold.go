@@ -32,8 +32,8 @@ import (
 
 // Errors of holds.
 var (
-	errHoldOver  = errors.New("the hold was over before all partitions had frozen")
-	errHeldTwice = errors.New("writes are held for another backup")
+	errHoldOver  = errors.New("the write pause ended before all partitions were frozen")
+	errHeldTwice = errors.New("writes are paused for another backup")
 )
 
 // hold is a time without new writes.

@@ -47,7 +47,7 @@ func (r *Replica) object(m *Message) bool {
 	o := &r.odd
 	count := o.count.Add(1)
 	if now := r.clock.Monotonic(); now >= o.mute {
-		r.logger.Warn("dropped a message that no working replica sends: its node has a fault, or runs a build that does not go with this one",
+		r.logger.Warn("dropped an invalid Raft message: the sending node is faulty or runs an incompatible version",
 			"from", m.Raft.GetFrom(), "type", m.Raft.GetType().String(), "reason", why, "dropped", count-o.told)
 		o.told, o.mute = count, now+complainEvery.Nanoseconds()
 	}
@@ -70,36 +70,36 @@ func (r *Replica) objection(m *Message) error {
 	current := term == r.raftTerm && (r.raftRole == raft.StateLeader || r.raftRole == raft.StateCandidate)
 	switch {
 	case term == 0 || term > r.raftTerm+maxTermsAhead:
-		return fmt.Errorf("term %d, where %d is known", term, r.raftTerm)
+		return fmt.Errorf("implausible term %d (the current term is %d)", term, r.raftTerm)
 	case g.Snapshot != nil || len(g.Responses) > 0 || len(g.Entries) > 0 && typ != raftpb.MsgApp:
-		return errors.New("it carries what its type does not have")
+		return errors.New("fields that this message type does not allow")
 	}
 	switch typ {
 	case raftpb.MsgApp:
 		return wrongEntries(g)
 	case raftpb.MsgAppResp:
 		if last := r.log.LastIndex(); current && g.GetIndex() > last {
-			return fmt.Errorf("an answer about entry %d, where the log ends at %d", g.GetIndex(), last)
+			return fmt.Errorf("response for entry %d, but the log ends at %d", g.GetIndex(), last)
 		}
 	case raftpb.MsgHeartbeat:
 		if m.Echo < 0 || m.Echo > longestCount.Nanoseconds() {
-			return fmt.Errorf("a leader that counts on its voters for %v", time.Duration(m.Echo))
+			return fmt.Errorf("heartbeat with an invalid lease duration of %v", time.Duration(m.Echo))
 		}
 		_, err := questions(g.Context)
 		return err
 	case raftpb.MsgHeartbeatResp:
 		answered, err := questions(g.Context)
 		if err == nil && current && answered > r.reads.sent {
-			return fmt.Errorf("an answer to question %d, where %d were asked", answered, r.reads.sent)
+			return fmt.Errorf("response to read request %d, but only %d were sent", answered, r.reads.sent)
 		}
 		return err
 	case raftpb.MsgVote, raftpb.MsgPreVote:
 		if len(g.Context) > 0 && string(g.Context) != campaignTransfer {
-			return fmt.Errorf("a request to vote with %d bytes of context", len(g.Context))
+			return fmt.Errorf("vote request with %d bytes of context", len(g.Context))
 		}
 	case raftpb.MsgVoteResp, raftpb.MsgPreVoteResp, raftpb.MsgTimeoutNow:
 	default:
-		return errors.New("replicas do not send this type")
+		return errors.New("unexpected message type")
 	}
 	return nil
 }
@@ -107,7 +107,7 @@ func (r *Replica) objection(m *Message) error {
 // wrongSender returns an error if a message is not from another replica to this one.
 func (r *Replica) wrongSender(from, to uint64) error {
 	if from == raft.None || from == r.id || raft.IsLocalMsgTarget(from) || to != r.id {
-		return fmt.Errorf("from replica %d to %d, which reached %d", from, to, r.id)
+		return fmt.Errorf("message from replica %d to %d was delivered to %d", from, to, r.id)
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func (r *Replica) wrongSnapshot(h *SnapshotHeader) error {
 		_, err = tracked(&h.Meta.Config)
 	}
 	if err != nil {
-		return fmt.Errorf("partition %d: a snapshot that no working replica sends: %w", r.partition, err)
+		return fmt.Errorf("partition %d: invalid snapshot: %w", r.partition, err)
 	}
 	return nil
 }
@@ -133,11 +133,11 @@ func (r *Replica) wrongSnapshot(h *SnapshotHeader) error {
 func wrongEntries(m *raftpb.Message) error {
 	index, term := m.GetIndex(), m.GetLogTerm()
 	if index == 0 || term == 0 || term > m.GetTerm() || len(m.Context) > 0 {
-		return fmt.Errorf("an append behind entry %d of term %d", index, term)
+		return fmt.Errorf("append after entry %d of term %d", index, term)
 	}
 	for _, e := range m.Entries {
 		if e.GetIndex() != index+1 || e.GetTerm() < term || e.GetTerm() > m.GetTerm() {
-			return fmt.Errorf("entry %d of term %d behind entry %d of term %d", e.GetIndex(), e.GetTerm(), index, term)
+			return fmt.Errorf("entry %d of term %d follows entry %d of term %d", e.GetIndex(), e.GetTerm(), index, term)
 		}
 		index, term = e.GetIndex(), e.GetTerm()
 		switch e.GetType() {
@@ -162,5 +162,5 @@ func questions(context []byte) (uint64, error) {
 	case 8:
 		return binary.LittleEndian.Uint64(context), nil
 	}
-	return 0, fmt.Errorf("a heartbeat with %d bytes of context", len(context))
+	return 0, fmt.Errorf("heartbeat with %d bytes of context", len(context))
 }

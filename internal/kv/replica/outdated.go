@@ -25,7 +25,8 @@ import (
 
 // outdate notes that an entry cannot be executed, and gives leadership up.
 func (r *Replica) outdate(err error) {
-	r.logger.Error("this build is too old for the log: run the kvnode that the other nodes run, or a newer one; the copy is whole and goes on then", "error", err)
+	r.logger.Error("this kvnode version is too old for the log: upgrade it to at least the version of the other nodes; the replica is "+
+		"intact and will then resume", "error", err)
 	r.outdated = err.Error()
 	r.lease.revoke()
 	if r.leading {

@@ -104,7 +104,8 @@ func (r *Replica) recall(batch []*Request) []*Request {
 			}
 		case found || r.recollection.since() > r.leadsSince-s.Age:
 			c.Call.Out.Reset()
-			c.Call.Out.Error(fmt.Sprintf(command.UnknownResult+" the leader of partition %d ended, and the next one does not know: the command may have been executed or not", r.partition))
+			c.Call.Out.Error(fmt.Sprintf(command.UnknownResult+" the leader of partition %d failed, and the new leader has no record of "+
+				"the result: the command may or may not have been executed", r.partition))
 		default:
 			return false
 		}

@@ -313,7 +313,7 @@ func (r *Replica) refuse(err error) {
 	if r.state == cluster.ReplicaRefused {
 		return
 	}
-	r.logger.Error("replica refused", "error", err)
+	r.logger.Error("replica quarantined", "error", err)
 	r.state, r.reason = cluster.ReplicaRefused, err.Error()
 	r.lease.revoke()
 	if r.leading {

@@ -95,7 +95,7 @@ func (r *Replica) compacted(ref *wal.SnapshotRef, err error) {
 	if err != nil || !r.running() {
 		r.compact.running = false
 		if err != nil {
-			r.logger.Error("compaction failed; it is tried again later", "error", err)
+			r.logger.Error("log compaction failed; will retry", "error", err)
 		}
 		return
 	}
@@ -160,7 +160,7 @@ func (r *Replica) write(ref *wal.SnapshotRef, name string, body func(io.Writer) 
 func (r *Replica) removeSnapshot(ref *wal.SnapshotRef) {
 	r.host.Background(func() {
 		if err := r.fs.Remove(path.Join(r.dir, ref.File)); err != nil {
-			r.logger.Warn("a snapshot that is not needed could not be deleted; the next start does it", "error", err)
+			r.logger.Warn("failed to delete an unused snapshot; it will be deleted at the next start", "error", err)
 		}
 	})
 }
@@ -195,7 +195,7 @@ func (r *Replica) sendSnapshot(to cluster.NodeID, m *raftpb.Message) {
 			}
 			status := raft.SnapshotFinish
 			if err != nil {
-				r.logger.Warn("sending a snapshot failed; it is tried again", "to", h.To, "error", err)
+				r.logger.Warn("failed to send a snapshot; will retry", "to", h.To, "error", err)
 				status = raft.SnapshotFailure
 			}
 			r.rn.ReportSnapshot(h.To, status)
@@ -258,7 +258,7 @@ func (r *Replica) offer(from cluster.NodeID, in *incomingSnapshot) {
 	}
 	r.see(h.From, from)
 	if r.IsOwing() || r.outdated == "" && r.applied < r.rn.BasicStatus().GetCommit() {
-		r.logger.Info("a snapshot is not taken yet: another partition begins with what the log has", "index", h.Index)
+		r.logger.Info("postponed installing a snapshot: the log is still needed to start a child partition", "index", h.Index)
 		r.removeSnapshot(in.ref)
 		return // the leader finds that out, and sends another
 	}

@@ -35,7 +35,7 @@ func newSnapshotBody(snap *store.Snapshot) *snapshotBody {
 	return b
 }
 
-var errBodyClosed = errors.New("replica: the snapshot is not read any more")
+var errBodyClosed = errors.New("replica: the snapshot reader is closed")
 
 // Read implements io.Reader.
 func (b *snapshotBody) Read(p []byte) (int, error) {

@@ -28,9 +28,10 @@ func (r *Replica) ForceSoleVoter(req *cluster.SoleVoter) error {
 		return fmt.Errorf("partition %d: configuration is at index %d, not %d: %w",
 			r.partition, r.config.Index, req.ExpectedIndex, cluster.ErrConflict)
 	case !contains(r.config.Voters, r.id):
-		return fmt.Errorf("partition %d: replica %d is no voter: %w", r.partition, r.id, cluster.ErrInvalid)
+		return fmt.Errorf("partition %d: replica %d is not a voter: %w", r.partition, r.id, cluster.ErrInvalid)
 	case r.outdated != "":
-		return fmt.Errorf("partition %d: replica %d waits for a newer build: %s: %w", r.partition, r.id, r.outdated, cluster.ErrConflict)
+		return fmt.Errorf("partition %d: replica %d needs a newer kvnode version: %s: %w",
+			r.partition, r.id, r.outdated, cluster.ErrConflict)
 	case r.frozen || r.compact.running || r.IsOwing() || r.isLoading():
 		return fmt.Errorf("partition %d: busy writing a snapshot: %w", r.partition, cluster.ErrConflict)
 	}
@@ -45,7 +46,7 @@ func (r *Replica) ForceSoleVoter(req *cluster.SoleVoter) error {
 	if err != nil {
 		return err
 	}
-	r.logger.Warn("made the only voter: the quorum is gone for good", "was", r.config.Voters)
+	r.logger.Warn("this replica is now the only voter: quorum was permanently lost", "was", r.config.Voters)
 	r.frozen = true
 	ref := &wal.SnapshotRef{Term: r.appliedTerm, Index: r.applied, Meta: meta}
 	snap := r.takeSnapshot()
@@ -65,7 +66,7 @@ func (r *Replica) goOnAlone(ref *wal.SnapshotRef, config cluster.Config, err err
 		return
 	}
 	if err != nil {
-		r.logger.Error("could not become the only voter", "error", err)
+		r.logger.Error("failed to become the only voter", "error", err)
 		r.frozen = false
 		return
 	}

@@ -178,7 +178,8 @@ func (r *Replica) receive(c *Request, first bool) (try bool) {
 	}
 	if w.Lost && !r.gotNothing(c) {
 		c.Call.Out.Reset()
-		c.Call.Out.Error(command.UnknownResult + " a node ended that may have taken an element for this call, and could not tell which: look for what is missing, then ask again")
+		c.Call.Out.Error(command.UnknownResult + " a node failed and may have popped an element for this command: check for a missing " +
+			"element, then retry")
 		r.host.Finish(c, Done)
 		return false
 	}

@@ -80,7 +80,7 @@ func TestWhatWouldBeALieIsRefused(t *testing.T) {
 	}
 	c.do("CONFIG SET appendonly yes", "+OK\r\n") // it is
 	c.do("CONFIG SET maxmemory-policy noeviction maxmemory 0mb", "+OK\r\n")
-	require.Contains(t, c.ask("CONFIG SET maxmemory-policy allkeys-lru"), "nothing is evicted")
+	require.Contains(t, c.ask("CONFIG SET maxmemory-policy allkeys-lru"), "only noeviction is supported")
 	c.do("PING", "+PONG\r\n")
 }
 
@@ -120,7 +120,7 @@ func TestSlowCommandsAreLogged(t *testing.T) {
 	require.Contains(t, reply, c.conn.LocalAddr().String()+"\r\n$2\r\nme\r\n")
 	require.True(t, strings.HasPrefix(c.ask("LATENCY LATEST"), "*1\r\n*4\r\n$7\r\ncommand\r\n:"))
 	require.True(t, strings.HasPrefix(c.ask("LATENCY HISTORY command"), "*1\r\n*2\r\n:"))
-	require.Contains(t, c.ask("LATENCY DOCTOR"), "command: 1 seconds with slow ones")
+	require.Contains(t, c.ask("LATENCY DOCTOR"), "command: 1 seconds with latency spikes")
 	require.Contains(t, c.ask("LATENCY HISTOGRAM set"), "$3\r\nset\r\n*4\r\n$5\r\ncalls\r\n:3\r\n$14\r\nhistogram_usec\r\n")
 	require.Regexp(t, `command - high \d+ ms, low \d+ ms \(all time high \d+ ms\)\n +\d+ s ago +\d+ ms #{40}\n`, c.ask("LATENCY GRAPH command"))
 	c.do("LATENCY RESET", ":1\r\n")

@@ -15,7 +15,7 @@ import (
 // changeTime is how long a change of users may take: longer than an election.
 const changeTime = 15 * time.Second
 
-const whyUsers = "users cannot be changed: there is one, default, who may do everything"
+const whyUsers = "users cannot be changed: this server has only the default user, with all permissions"
 
 // ACL SETUSER username [rule ...]
 func aclSetUser(c *conn, args [][]byte, r *command.Reply) {
@@ -83,7 +83,7 @@ func (c *conn) changeUsers(change cluster.ChangeUsers, r *command.Reply, done fu
 	})
 	if !later {
 		c.changing.Store(false)
-		r.Error("ERR users are changed on a majority of nodes, which a transaction cannot wait for: send it outside of MULTI")
+		r.Error("ERR users cannot be changed inside MULTI: send the command separately")
 		return
 	}
 	c.group.alone = true
@@ -113,7 +113,7 @@ func errorText(err error) string {
 	kind, _, _ := strings.Cut(text, " ")
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		return command.UnknownResult + " not all nodes have confirmed the change of users in time: ask for it again, twice does no harm"
+		return command.UnknownResult + " timed out waiting for all nodes to confirm the user change: it is safe to repeat the command"
 	case len(kind) > 2 && strings.ToUpper(kind) == kind:
 		return text
 	}

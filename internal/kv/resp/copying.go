@@ -70,7 +70,7 @@ func sendFile(c *conn, _ [][]byte, r *command.Reply) {
 	if !c.user.MayReadAll(syncSpec) {
 		denied := &access.Denied{User: c.user.Name(), Reason: access.ReasonKey, AllKeys: true, Command: syncSpec.FullName}
 		s.audit.Denied(denied, c.from())
-		r.Error("NOPERM No permissions to read all keys, which 'sync' does")
+		r.Error("NOPERM No permissions to read all keys, which 'sync' requires")
 		return
 	}
 	switch {
@@ -78,10 +78,10 @@ func sendFile(c *conn, _ [][]byte, r *command.Reply) {
 		r.Error("ERR " + whySync)
 		return
 	case !c.replConf.knowsMark:
-		r.Error("ERR a file goes only to clients that have said REPLCONF capa eof, such as redis-cli --rdb")
+		r.Error("ERR SYNC requires a client that sends REPLCONF capa eof, such as redis-cli --rdb")
 		return
 	case !s.copies.CompareAndSwap(false, true):
-		r.Error("ERR this node sends a file to another client: ask again when that has it, or ask another node")
+		r.Error("ERR this node is already sending an RDB file to another client: try again later, or use another node")
 		return
 	}
 	mark := make([]byte, markDigits/2)
@@ -129,10 +129,10 @@ func (f *copying) run() {
 		err = f.hand()
 	}
 	if err != nil && f.ctx.Err() == nil {
-		s.options.Logger.Warn("a client did not get the whole file that it asked for", "client", f.conn.id, "address", f.conn.remote, "error", err)
+		s.options.Logger.Warn("RDB transfer to a client did not complete", "client", f.conn.id, "address", f.conn.remote, "error", err)
 		if cap(f.room) == 0 { // it has nothing yet, so it can be told
 			r := command.Reply{Proto: 2}
-			r.Error("ERR the file could not be made: " + err.Error())
+			r.Error("ERR failed to create the RDB file: " + err.Error())
 			f.room = r.Buf
 			_ = f.hand() // the client has left otherwise
 		}

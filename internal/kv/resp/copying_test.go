@@ -51,7 +51,7 @@ func TestAClientGetsAFileWhole(t *testing.T) {
 	<-ended
 
 	fail = errors.New("no leader")
-	const busy = "-ERR this node sends a file to another client"
+	const busy = "-ERR this node is already sending an RDB file to another client"
 	var c *client
 	answer := busy
 	for start := time.Now(); strings.HasPrefix(answer, busy); time.Sleep(time.Millisecond) {
@@ -63,7 +63,7 @@ func TestAClientGetsAFileWhole(t *testing.T) {
 			require.NoError(t, err)
 		}
 	}
-	require.Equal(t, "-ERR the file could not be made: no leader\r\n", answer)
+	require.Equal(t, "-ERR failed to create the RDB file: no leader\r\n", answer)
 	_, err = c.in.ReadByte()
 	require.ErrorIs(t, err, io.EOF)
 

@@ -130,11 +130,11 @@ func (c *conn) mayEnter(database int) (problem string) {
 	case database == 0:
 		return ""
 	case c.port.cluster:
-		return "ERR SELECT is not allowed in cluster mode: databases above 0 are on the port for plain clients"
+		return "ERR SELECT is not allowed in cluster mode: use the standard port for databases above 0"
 	case c.server.options.Backend.Format() == 0:
 		return command.ErrNoCluster
 	case c.server.options.Backend.Format() < databasesFormat:
-		return "ERR databases above 0 can be used when all nodes run a build that knows them"
+		return "ERR databases above 0 are unavailable until every node runs a version that supports them"
 	}
 	return ""
 }

@@ -75,8 +75,8 @@ func TestWhereDatabasesAreRefused(t *testing.T) {
 	_, address := start(t, older{newFake()}, Options{})
 	c := dial(t, address)
 	c.do("SELECT 0", "+OK\r\n")
-	c.do("SELECT 1", "-ERR databases above 0 can be used when all nodes run a build that knows them\r\n")
-	c.do("MOVE k 1", "-ERR databases above 0 can be used when all nodes run a build that knows them\r\n")
+	c.do("SELECT 1", "-ERR databases above 0 are unavailable until every node runs a version that supports them\r\n")
+	c.do("MOVE k 1", "-ERR databases above 0 are unavailable until every node runs a version that supports them\r\n")
 	c.do(`GET "`+marked+`"`, refusal)
 	require.Contains(t, c.ask("CONFIG GET databases"), "$1\r\n1\r\n")
 
@@ -86,7 +86,7 @@ func TestWhereDatabasesAreRefused(t *testing.T) {
 	c.do(`MSET a 1 "`+marked+`" 1`, refusal)
 	c.do(`SELECT 1`+"\r\n"+`GET "`+marked+`"`, "+OK\r\n"+refusal)
 	c = dial(t, clustered)
-	c.do("SELECT 1", "-ERR SELECT is not allowed in cluster mode: databases above 0 are on the port for plain clients\r\n")
+	c.do("SELECT 1", "-ERR SELECT is not allowed in cluster mode: use the standard port for databases above 0\r\n")
 	c.do("MOVE k 1", "-ERR MOVE is not allowed in cluster mode\r\n")
 }
 

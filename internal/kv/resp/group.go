@@ -295,7 +295,7 @@ func (c *conn) collect() need {
 		g.bytes += len(reply)
 		if limit := c.server.outputLimits.Load().replies.most; limit > 0 && int64(g.bytes) > limit {
 			c.server.stats.outputLimit.Add(1)
-			c.server.options.Logger.Warn("client is owed more replies than allowed, closing",
+			c.server.options.Logger.Warn("closing a client that exceeded the limit for pending replies",
 				"client", c.id, "address", c.remote, "bytes", g.bytes)
 			return needEnd
 		}

@@ -12,7 +12,7 @@ import (
 
 // clusterChange refuses what the coordinator decides.
 func clusterChange(_ *conn, args [][]byte, r *command.Reply) {
-	r.Error("ERR CLUSTER " + strings.ToUpper(string(args[1])) + " is not supported: the cluster's coordinator places nodes, slots and copies. " +
+	r.Error("ERR CLUSTER " + strings.ToUpper(string(args[1])) + " is not supported: the coordinator manages nodes, slots and replicas. " +
 		"Change spec.nodes or spec.replicationFactor of the KVCluster with kubectl, or use kvctl addnode, removenode and setreplica")
 }
 

@@ -187,7 +187,7 @@ func configSet(c *conn, args [][]byte, r *command.Reply) {
 	case c.answerLater(r, finish):
 		c.group.alone = true
 	default:
-		r.Error("ERR '" + shared[0].Name + "' is set in all partitions, which a transaction cannot wait for: send it outside of MULTI")
+		r.Error("ERR '" + shared[0].Name + "' applies to all partitions and cannot be set inside MULTI: send the command separately")
 	}
 }
 
@@ -224,12 +224,12 @@ func (s *Server) change(name, value, was string) (do func(), shared *Setting, pr
 		case value == was:
 			return func() {}, nil, ""
 		case name == "maxmemory-policy":
-			return nil, nil, "nothing is evicted, so that the policy is noeviction: give keys a time to live"
+			return nil, nil, "only noeviction is supported: set a TTL on keys instead"
 		case name == "maxmemory":
 			if n, ok := parseBytes(value); ok && strconv.FormatInt(n, 10) == was {
 				return func() {}, nil, ""
 			}
-			return nil, nil, "the limit is that of the KVCluster's resources, or of kvnode --memory-limit"
+			return nil, nil, "set the memory limit in the KVCluster's resources, or with kvnode --memory-limit"
 		}
 		return nil, nil, "can't set immutable config"
 	}

@@ -84,20 +84,21 @@ func memoryDoctor(c *conn, _ [][]byte, r *command.Reply) {
 	)
 	m := c.server.memoryFigures()
 	used, limit, resident := m.float("used_memory"), m.float("maxmemory"), m.float("used_memory_rss")
-	text := fmt.Sprintf("Data takes %s, the process %s.", m["used_memory_human"], m["used_memory_rss_human"])
+	text := fmt.Sprintf("The data uses %s, and the process uses %s.", m["used_memory_human"], m["used_memory_rss_human"])
 	healthy := true
 	if limit > 0 && used > nearlyFull*limit {
 		healthy = false
-		text += fmt.Sprintf("\nThis node may have %s of data, and is nearly full: writes will be answered with OOM. Add a node or memory, or delete keys.",
+		text += fmt.Sprintf("\nThis node is close to its data limit of %s, at which writes fail with OOM. Add a node or memory, or "+
+			"delete keys.",
 			m["maxmemory_human"])
 	}
 	if resident > little && resident > muchMore*used {
 		healthy = false
-		text += "\nThe process has much more memory than its data takes. Part of it is free, after many keys were deleted for one: " +
-			"MEMORY PURGE gives that back. MEMORY STATS says what clients take."
+		text += "\nThe process uses much more memory than its data. Some of it may be free, for example after many keys were deleted; " +
+			"MEMORY PURGE releases it. MEMORY STATS shows the memory used by clients."
 	}
 	if healthy {
-		text += "\nThere is nothing to do."
+		text += "\nNo action is needed."
 	}
 	r.Verbatim(text + "\n")
 }

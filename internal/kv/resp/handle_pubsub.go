@@ -42,7 +42,7 @@ func subscribe(how listening) handler {
 			return
 		}
 		if !c.server.subscriptions.begin(c, how, args[1:], c.teller(how, begunWords[how], r)) {
-			r.Error("ERR the clients of this node have no room for more subscriptions: use fewer channels, or patterns")
+			r.Error("ERR this node has reached its memory limit for subscriptions: use fewer channels, or use patterns")
 		}
 	}
 }

@@ -10,9 +10,10 @@ func refuseWith(why string) handler {
 }
 
 const (
-	whyShutdown = "SHUTDOWN is not allowed: a node is stopped by what runs it (kubectl, or SIGTERM to the process)"
-	whySync     = "replication to Redis is not supported: the nodes of a cluster replicate among themselves. For a copy use redis-cli --rdb FILE"
-	whyModule   = "modules are not supported"
+	whyShutdown = "SHUTDOWN is not allowed: stop a node with kubectl, or send SIGTERM to its process"
+	whySync     = "replication to Redis is not supported: nodes replicate only within their cluster. To export the data, use " +
+		"redis-cli --rdb FILE"
+	whyModule = "modules are not supported"
 )
 
 // MODULE LIST

@@ -98,7 +98,7 @@ func functionChange(c *conn, args [][]byte, r *command.Reply) {
 		r.Buf = append(r.Buf, parts[0]...)
 	})
 	if !later {
-		r.Error("ERR libraries are changed in all partitions, which a transaction cannot wait for: send it outside of MULTI")
+		r.Error("ERR function libraries cannot be changed inside MULTI: send the command separately")
 		return
 	}
 	c.group.alone = true
@@ -110,7 +110,7 @@ func scriptDebug(_ *conn, args [][]byte, r *command.Reply) {
 	case is(args[2], "NO"):
 		r.OK()
 	case is(args[2], "YES") || is(args[2], "SYNC"):
-		r.Error("ERR there is no debugger for scripts: use redis.log, or redis-cli --ldb with a Redis")
+		r.Error("ERR script debugging is not supported: use redis.log, or run redis-cli --ldb against a Redis server")
 	default:
 		r.Error("ERR Use SCRIPT DEBUG YES/SYNC/NO")
 	}

@@ -95,7 +95,7 @@ func clientTracking(c *conn, args [][]byte, r *command.Reply) {
 	case !isOn && !is(args[2], "OFF"):
 		problem = command.ErrSyntax
 	case isOn && c.server.tracker == nil:
-		problem = "ERR unknown subcommand 'TRACKING ON': nothing tells this server what changes"
+		problem = "ERR unknown subcommand 'TRACKING ON': this server does not track changes"
 	case isOn:
 		problem = o.problem(c.tracked)
 	}
@@ -115,7 +115,7 @@ func clientTracking(c *conn, args [][]byte, r *command.Reply) {
 			return
 		}
 		c.stopTracking()
-		r.Error("ERR BCAST needs an answer of all partitions, which a transaction cannot wait for: send it outside of MULTI")
+		r.Error("ERR BCAST cannot be enabled inside MULTI: send the command separately")
 		return
 	}
 	r.OK()

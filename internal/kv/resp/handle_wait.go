@@ -64,7 +64,7 @@ func waitAOF(c *conn, args [][]byte, r *command.Reply) {
 // SAVE. What was acknowledged is on disk already.
 func save(c *conn, _ [][]byte, r *command.Reply) {
 	if _, synced := c.server.options.Backend.Copies(); synced == 0 {
-		r.Error("ERR what was acknowledged reaches the disk a moment later here (sync: Interval), and SAVE cannot hurry that")
+		r.Error("ERR SAVE is not supported with sync: Interval, where acknowledged writes reach the disk at the next periodic sync")
 		return
 	}
 	r.OK()

@@ -237,7 +237,8 @@ func foreign(c *conn, _ [][]byte, _ *command.Reply) {
 	s := c.server
 	now := time.Now().UnixNano()
 	if last := s.stats.foreignAt.Load(); (last == 0 || now-last > int64(foreignEvery)) && s.stats.foreignAt.CompareAndSwap(last, now) {
-		s.options.Logger.Warn("an HTTP request came to a Redis port, its connection was closed: a web page may have tried to write, or something is configured with the wrong port",
+		s.options.Logger.Warn("closed a connection that sent an HTTP request to a Redis port: possible cross-protocol attack from a web "+
+			"page, or a client configured with the wrong port",
 			"client", c.id, "address", c.remote, "port", c.local)
 	}
 }

@@ -196,7 +196,7 @@ func TestInfoInAPipelineIsAnsweredInItsPlace(t *testing.T) {
 // Dashboards poll INFO: while leaders do not answer they get the last numbers, and never more
 // than one question is under way.
 func TestInfoGoesOnWithoutAnAnswer(t *testing.T) {
-	const refusal = "CLUSTERDOWN partition 0 has no leader that answers: the command was not executed"
+	const refusal = "CLUSTERDOWN partition 0 has no reachable leader: the command was not executed"
 	var down, older atomic.Bool
 	var asking, most atomic.Int32
 	var barrier sync.RWMutex // locked to hold the answers back

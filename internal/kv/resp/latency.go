@@ -119,8 +119,8 @@ func latencyReset(c *conn, args [][]byte, r *command.Reply) {
 func latencyDoctor(c *conn, _ [][]byte, r *command.Reply) {
 	l := &c.server.latency
 	if l.threshold.Load() == 0 {
-		r.Verbatim("Nothing is watched: latency-monitor-threshold is 0.\n" +
-			"CONFIG SET latency-monitor-threshold MILLISECONDS makes this node note commands that take longer.\n")
+		r.Verbatim("Latency monitoring is disabled: latency-monitor-threshold is 0.\n" +
+			"Use CONFIG SET latency-monitor-threshold MILLISECONDS to record slower commands on this node.\n")
 		return
 	}
 	l.mu.Lock()
@@ -132,12 +132,13 @@ func latencyDoctor(c *conn, _ [][]byte, r *command.Reply) {
 		for _, s := range e.samples {
 			sum += s.millis
 		}
-		fmt.Fprintf(&b, "%s: %d seconds with slow ones, %d ms on average, at most %d ms.\n", name, len(e.samples), sum/int64(len(e.samples)), e.most)
+		fmt.Fprintf(&b, "%s: %d seconds with latency spikes, average %d ms, maximum %d ms.\n",
+			name, len(e.samples), sum/int64(len(e.samples)), e.most)
 	}
 	if b.Len() == 0 {
 		b.WriteString("No command took longer than latency-monitor-threshold.\n")
 	} else {
-		b.WriteString("A write takes as long as its log entry needs to reach the disks of a majority; an election shows as about a second.\n" +
+		b.WriteString("A write completes when a majority of replicas have its log entry on disk; a leader election adds about a second.\n" +
 			"See SLOWLOG GET for the commands, and INFO latencystats for the distribution.\n")
 	}
 	r.Verbatim(b.String())

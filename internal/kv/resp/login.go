@@ -14,9 +14,9 @@ import (
 const (
 	errNoAuth = "NOAUTH Authentication required."
 	// errNoAuthHello begins as that of Redis, by which clients know it.
-	errNoAuthHello = "NOAUTH HELLO must be called with the client already authenticated, or log in itself: HELLO 3 AUTH name password"
+	errNoAuthHello = "NOAUTH HELLO must be called with the client already authenticated, or with credentials: HELLO 3 AUTH name password"
 	// errNoUsersYet is no WRONGPASS, which clients take for the last word.
-	errNoUsersYet    = "NOAUTH this node does not know the cluster's users yet: try again in a moment, or ask another node"
+	errNoUsersYet    = "NOAUTH this node has not received the cluster's user list yet: try again shortly, or use another node"
 	errWrongPassword = "WRONGPASS invalid username-password pair or user is disabled."
 	errNoPassword    = "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?"
 

@@ -356,7 +356,7 @@ func (l *loop) begin(c *conn, p *polled) bool {
 		Events: unix.EPOLLIN | unix.EPOLLOUT | unix.EPOLLRDHUP | unix.EPOLLET, Fd: p.number,
 	})
 	if err != nil {
-		l.server.options.Logger.Warn("cannot serve a connection", "client", c.id, "error", err)
+		l.server.options.Logger.Warn("failed to serve a connection", "client", c.id, "error", err)
 		l.end(c, p)
 	}
 	return err == nil

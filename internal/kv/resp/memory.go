@@ -58,7 +58,7 @@ func (s *Server) closeStalled(now time.Time) {
 	}
 	for _, c := range s.connections() {
 		if c.isStalled(now) {
-			s.options.Logger.Warn("closing a stalled client: others are waiting for its memory", "client", c.id, "address", c.remote)
+			s.options.Logger.Warn("closing a stalled client: other clients are waiting for its memory", "client", c.id, "address", c.remote)
 			s.stats.outputLimit.Add(1)
 			b.CountRefusal()
 			go c.wire.Close() // with TLS it may wait
@@ -101,7 +101,7 @@ func (s *Server) shedBacklog() {
 		}
 		excess -= d.backlog
 		b.CountRefusal()
-		d.cutOff("closing the client with the most unread messages: the node's memory budget is used up")
+		d.cutOff("closing the client with the most unread messages: the node's memory budget is exhausted")
 	}
 }
 

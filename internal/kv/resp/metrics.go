@@ -14,42 +14,42 @@ func (s *Server) Collector() prometheus.Collector { return collector{s} }
 
 var (
 	descConnections = prometheus.NewDesc("ringkv_resp_connections",
-		"Redis clients that are connected.", nil, nil)
+		"Connected Redis clients.", nil, nil)
 	descAccepted = prometheus.NewDesc("ringkv_resp_connections_accepted_total",
-		"Connections of Redis clients that were accepted.", nil, nil)
+		"Redis client connections accepted.", nil, nil)
 	descRejected = prometheus.NewDesc("ringkv_resp_connections_rejected_total",
-		"Connections that were refused because there are too many.", nil, nil)
+		"Connections rejected because the client limit was reached.", nil, nil)
 	descProtocol = prometheus.NewDesc("ringkv_resp_protocol_errors_total",
-		"Connections that were closed because they violated the protocol.", nil, nil)
+		"Connections closed because of a protocol error.", nil, nil)
 	descIn = prometheus.NewDesc("ringkv_resp_read_bytes_total",
 		"Bytes received from Redis clients.", nil, nil)
 	descOut = prometheus.NewDesc("ringkv_resp_written_bytes_total",
 		"Bytes sent to Redis clients.", nil, nil)
 	descDelivered = prometheus.NewDesc("ringkv_messages_delivered_total",
-		"Messages given to clients that have subscribed to a channel, once for each client.", nil, nil)
+		"Pub/sub messages delivered to subscribers, counted once per client.", nil, nil)
 	descSubscriptions = prometheus.NewDesc("ringkv_subscribed_topics",
-		"Channels, patterns and sharded channels that clients of this node have subscribed to.", []string{"kind"}, nil)
+		"Channels, patterns and shard channels with subscribers on this node.", []string{"kind"}, nil)
 	descCutOff = prometheus.NewDesc("ringkv_resp_output_limit_total",
-		"Redis clients that were cut off because they did not take their replies or messages.", nil, nil)
+		"Redis clients disconnected for not reading their replies or messages.", nil, nil)
 	descBlocked = prometheus.NewDesc("ringkv_resp_blocked_clients",
-		"Redis clients that wait: for elements, messages of a stream or copies, or because of CLIENT PAUSE.", nil, nil)
+		"Redis clients waiting in a blocking command, or paused by CLIENT PAUSE.", nil, nil)
 	descTracking = prometheus.NewDesc("ringkv_resp_tracking_clients",
-		"Redis clients that keep what they read and are told when it changes.", nil, nil)
+		"Redis clients with CLIENT TRACKING enabled for client-side caching.", nil, nil)
 	descHits = prometheus.NewDesc("ringkv_resp_key_hits_total",
 		"Keys that GET and MGET found.", nil, nil)
 	descMisses = prometheus.NewDesc("ringkv_resp_key_misses_total",
 		"Keys that GET and MGET did not find.", nil, nil)
 	descSlow = prometheus.NewDesc("ringkv_resp_slow_commands_total",
-		"Commands that took long enough for SLOWLOG.", nil, nil)
+		"Commands that exceeded the SLOWLOG threshold.", nil, nil)
 	descScripts = prometheus.NewDesc("ringkv_scripts_cached",
-		"Scripts that this node keeps for EVALSHA.", nil, nil)
+		"Scripts in this node's cache for EVALSHA.", nil, nil)
 	descErrors = prometheus.NewDesc("ringkv_resp_errors_total",
-		"Error replies by their first word, such as CLUSTERDOWN, OOM or WRONGTYPE; those of other forms, which scripts can make, count as other.",
+		"Error replies by prefix, such as CLUSTERDOWN, OOM or WRONGTYPE. Nonstandard errors from scripts count as other.",
 		[]string{"error"}, nil)
 	descFailed = prometheus.NewDesc("ringkv_resp_command_errors_total",
-		"Commands that were answered with an error.", []string{"command"}, nil)
+		"Commands that returned an error.", []string{"command"}, nil)
 	descSeconds = prometheus.NewDesc("ringkv_resp_command_seconds",
-		"Time from reading a command to having its reply; commands of a pipeline count with the time of the whole.",
+		"Time from reading a command until its reply is ready. Pipelined commands each count the time of the whole pipeline.",
 		[]string{"command"}, nil)
 )
 

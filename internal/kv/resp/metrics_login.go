@@ -4,15 +4,16 @@ import "github.com/prometheus/client_golang/prometheus"
 
 var (
 	descLogins = prometheus.NewDesc("ringkv_logins_total",
-		"Logins of Redis and HTTP clients, ok and failed; users beyond the first hundred, and names that no user has, count as other.",
+		"Successful and failed logins of Redis and HTTP clients. Unknown usernames, and users beyond the first 100, count as other.",
 		[]string{"user", "result"}, nil)
 	descBareLogins = prometheus.NewDesc("ringkv_logins_without_tls_total",
-		"Logins of Redis and HTTP clients whose password crossed the network as clear text.", nil, nil)
+		"Logins of Redis and HTTP clients that sent their password unencrypted.", nil, nil)
 	descDenied = prometheus.NewDesc("ringkv_denied_total",
-		"What clients were refused: for want of a login (login), because it was wrong (auth), because the user may not use the command (command), a key (key) or a channel (channel).",
+		"Denied requests, by reason: not logged in (login), wrong credentials (auth), or no permission for a command (command), key "+
+			"(key) or channel (channel).",
 		[]string{"reason"}, nil)
 	descWithoutLogin = prometheus.NewDesc("ringkv_clients_without_login",
-		"Redis clients that have sent commands without having logged in, now or a minute ago.", nil, nil)
+		"Redis clients that sent commands without logging in, and are connected or were within the last minute.", nil, nil)
 )
 
 func (s *Server) collectLogins(out chan<- prometheus.Metric) {

@@ -49,7 +49,7 @@ func migrate(c *conn, args [][]byte, r *command.Reply) {
 		return
 	}
 	if !c.answerLater(r, m.run) {
-		r.Error("ERR MIGRATE waits for another server, which a transaction cannot: send it outside of MULTI")
+		r.Error("ERR MIGRATE is not allowed inside MULTI: send the command separately")
 		return
 	}
 	c.group.alone = true
@@ -224,7 +224,7 @@ func (m *migration) move(target *respclient.Conn, key string) error {
 			return nil
 		}
 	}
-	return errors.New("ERR the key changes all the time: it was copied, and is still here, too")
+	return errors.New("ERR the key kept changing during the migration: it was copied to the target, but not deleted here")
 }
 
 var dumpSpec, pttlSpec = catalog.Commands.Lookup([]byte("dump")), catalog.Commands.Lookup([]byte("pttl"))
@@ -250,7 +250,7 @@ func textOf(reply []byte) (string, error) {
 	end := slices.Index(reply, '\n')
 	switch {
 	case end < 2:
-		return "", errors.New("ERR an empty reply")
+		return "", errors.New("ERR empty reply")
 	case reply[0] == '-':
 		return "", errors.New(string(reply[1 : end-1]))
 	case string(reply[:end-1]) == "$-1":

@@ -71,7 +71,7 @@ func (m *monitors) tell(of *conn, line []byte, ofScript bool) {
 		c.pushShared(shared)
 		if ofScript && to.knows.CompareAndSwap(false, true) {
 			when, _, _ := bytes.Cut(line, []byte{' '})
-			c.push(append(bytes.Clone(when), " [0 lua] \"what scripts call is not shown\"\r\n"...))
+			c.push(append(bytes.Clone(when), " [0 lua] \"commands called by scripts are not shown\"\r\n"...))
 		}
 	}
 }
@@ -83,7 +83,7 @@ func monitor(c *conn, _ [][]byte, r *command.Reply) {
 	if !c.user.MayReadAll(monitorSpec) {
 		denied := &access.Denied{User: c.user.Name(), Reason: access.ReasonKey, AllKeys: true, Command: monitorSpec.FullName}
 		c.server.audit.Denied(denied, c.from())
-		r.Error("NOPERM No permissions to read all keys, which 'monitor' shows")
+		r.Error("NOPERM No permissions to read all keys, which 'monitor' requires")
 		return
 	}
 	c.server.monitors.add(c)

@@ -90,7 +90,7 @@ func readable(spec *command.Spec, reply []byte, user *access.User, r *command.Re
 	case scanSpec:
 		parts, ok := command.Elements(reply)
 		if !ok || len(parts) != 2 {
-			r.Error("ERR the reply to 'scan' cannot be read")
+			r.Error("ERR malformed reply to 'scan'")
 			return true
 		}
 		r.Array(2)

@@ -152,7 +152,7 @@ func (p *parser) command(args [][]byte) ([][]byte, bool, error) {
 		}
 		if ok, err := p.arguments(); !ok {
 			if err == nil && len(p.buf)-p.start > p.maxRequest {
-				err = tooLong{protocolError(fmt.Sprintf("too big request: a command may have %d bytes", p.maxRequest))}
+				err = tooLong{protocolError(fmt.Sprintf("too big request: a command is limited to %d bytes", p.maxRequest))}
 			}
 			return args, false, err
 		}
@@ -216,7 +216,8 @@ func (p *parser) arguments() (ok bool, err error) {
 			case p.stranger && n > strangerBulk:
 				return false, protocolError("unauthenticated bulk length")
 			case n > p.maxBulk:
-				return false, tooLong{protocolError(fmt.Sprintf("invalid bulk length: %d bytes, an argument may have %d", n, p.maxBulk))}
+				return false, tooLong{protocolError(fmt.Sprintf("invalid bulk length: %d bytes, an argument is limited to %d",
+					n, p.maxBulk))}
 			}
 			p.bulk = n
 		}

@@ -60,7 +60,7 @@ func TestProtocolErrorsAreWordedAsInRedis(t *testing.T) {
 		"*1\r\n\r\n":                            "Protocol error: expected '$', got ' '",
 		"*1\r\n$x\r\n":                          "Protocol error: invalid bulk length",
 		"*1\r\n$-1\r\n":                         "Protocol error: invalid bulk length",
-		"*1\r\n$1025\r\n":                       "Protocol error: invalid bulk length: 1025 bytes, an argument may have 1024",
+		"*1\r\n$1025\r\n":                       "Protocol error: invalid bulk length: 1025 bytes, an argument is limited to 1024",
 		"*1\r\n$01\r\n":                         "Protocol error: invalid bulk length",
 		"set k \"v\r\n":                         "Protocol error: unbalanced quotes in request",
 		"set k \"v\"x\r\n":                      "Protocol error: unbalanced quotes in request",
@@ -68,7 +68,7 @@ func TestProtocolErrorsAreWordedAsInRedis(t *testing.T) {
 		strings.Repeat("x", 70_000):             "Protocol error: too big inline request",
 		"*" + strings.Repeat("1", 70_000):       "Protocol error: too big mbulk count string",
 		"*1\r\n$" + strings.Repeat("1", 70_000): "Protocol error: too big bulk count string",
-		"*1000\r\n" + strings.Repeat("$1024\r\n"+strings.Repeat("x", 1024)+"\r\n", 200): "Protocol error: too big request: a command may have 102400 bytes",
+		"*1000\r\n" + strings.Repeat("$1024\r\n"+strings.Repeat("x", 1024)+"\r\n", 200): "Protocol error: too big request: a command is limited to 102400 bytes",
 	} {
 		_, err := parseAll([]byte(input), func() int { return 1 << 20 }, 1024)
 		require.EqualError(t, err, want, "%.40q", input)

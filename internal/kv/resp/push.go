@@ -130,7 +130,7 @@ func (c *conn) pushShared(m *message) {
 	p.mu.Unlock()
 	switch {
 	case over:
-		c.cutOff("client does not take its messages, closing")
+		c.cutOff("closing a client that is not reading its messages")
 	case first:
 		c.driver.stir(c)
 	}

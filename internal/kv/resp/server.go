@@ -95,7 +95,7 @@ func New(o Options) *Server {
 	s.slowlog.init()
 	wanted := int64(s.options.MaxConnections)
 	if most, limited := mostConnections(); limited && wanted > most {
-		s.options.Logger.Warn("fewer clients may connect than wanted: raise the limit of open files (ulimit -n)",
+		s.options.Logger.Warn("lowered the client limit to fit the open file limit: raise it with ulimit -n",
 			"wanted", wanted, "maxConnections", most)
 		wanted = most
 	}
@@ -143,7 +143,7 @@ func (s *Server) serve(l net.Listener, p port) error {
 			return nil
 		case isTemporary(err):
 			// Out of file descriptors, most likely: others will be closed.
-			s.options.Logger.Warn("cannot accept a connection", "error", err, "retryIn", pause)
+			s.options.Logger.Warn("failed to accept a connection", "error", err, "retryIn", pause)
 			select {
 			case <-time.After(pause):
 			case <-s.stop:
@@ -162,7 +162,7 @@ func (s *Server) startLoops() {
 	for range (runtime.GOMAXPROCS(0) + 1) / 2 {
 		l, err := newLoop(s)
 		if err != nil {
-			s.options.Logger.Debug("connections have goroutines of their own", "reason", err)
+			s.options.Logger.Debug("event loops are unavailable; using one goroutine per connection", "reason", err)
 			return
 		}
 		s.loops = append(s.loops, l)
@@ -307,7 +307,7 @@ func (s *Server) monitor() {
 		idle := time.Duration(s.idleTimeout.Load())
 		for _, c := range s.connections() {
 			if since := c.writingSince.Load(); since != 0 && now.Sub(time.Unix(0, since)) > s.options.WriteTimeout {
-				s.options.Logger.Info("client does not read its replies, closing", "client", c.id, "address", c.remote)
+				s.options.Logger.Info("closing a client that is not reading its replies", "client", c.id, "address", c.remote)
 				c.wire.Close()
 			} else if since := c.strangerSince.Load(); since != 0 && now.Sub(time.Unix(0, since)) > loginTime {
 				c.wire.Close()

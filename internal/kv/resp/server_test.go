@@ -243,7 +243,7 @@ func TestViolationsOfTheProtocolAreAnsweredAndEndTheConnection(t *testing.T) {
 	c := dial(t, address)
 	// The client goes on sending what the server will not read.
 	c.sendBeside("PING\r\n*2\r\n$3\r\nGET\r\n$1001\r\n" + strings.Repeat("x", 500_000))
-	c.expect("+PONG\r\n-ERR Protocol error: invalid bulk length: 1001 bytes, an argument may have 1000\r\n")
+	c.expect("+PONG\r\n-ERR Protocol error: invalid bulk length: 1001 bytes, an argument is limited to 1000\r\n")
 	c.expectClosed()
 	require.EqualValues(t, 1, s.stats.protocolErrors.Load())
 }
@@ -307,7 +307,7 @@ func TestAClientThatSendsTooMuchCanReadWhy(t *testing.T) {
 	_, address := start(t, newFake(), Options{MaxBulkBytes: 1 << 20})
 	c := dial(t, address)
 	c.send("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$16777216\r\n" + strings.Repeat("v", 16<<20) + "\r\n")
-	c.expect("-ERR Protocol error: invalid bulk length: 16777216 bytes, an argument may have 1048576\r\n")
+	c.expect("-ERR Protocol error: invalid bulk length: 16777216 bytes, an argument is limited to 1048576\r\n")
 	c.expectClosed()
 }
 

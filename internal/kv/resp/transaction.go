@@ -84,7 +84,7 @@ func (c *conn) queue(spec *command.Spec, args [][]byte, r *command.Reply) {
 		return
 	}
 	if !c.canQueue(spec) {
-		r.Error("ERR Command not allowed inside a transaction: '" + spec.FullName + "' is not about single keys")
+		r.Error("ERR Command not allowed inside a transaction: '" + spec.FullName + "' does not operate on specific keys")
 		t.refused = true
 		return
 	}
@@ -96,7 +96,8 @@ func (c *conn) queue(spec *command.Spec, args [][]byte, r *command.Reply) {
 		t.bytes += len(a)
 	}
 	if t.bytes > c.server.options.MaxRequestBytes {
-		r.Error("ERR the transaction is too big, its commands may have " + strconv.Itoa(c.server.options.MaxRequestBytes) + " bytes")
+		r.Error("ERR the transaction is too large: its commands are " +
+			"limited to " + strconv.Itoa(c.server.options.MaxRequestBytes) + " bytes")
 		t.refused = true
 		return
 	}

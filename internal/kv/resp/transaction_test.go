@@ -139,7 +139,7 @@ func TestATransactionMayNotGrowWithoutBound(t *testing.T) {
 	line := "SET k " + strings.Repeat("x", 900)
 	c.do(line, "+QUEUED\r\n")
 	c.do(line, "+QUEUED\r\n")
-	c.do(line, "-ERR the transaction is too big, its commands may have 2000 bytes\r\n")
+	c.do(line, "-ERR the transaction is too large: its commands are limited to 2000 bytes\r\n")
 	c.do("EXEC", "-EXECABORT Transaction discarded because of previous errors.\r\n")
 	c.do("GET k", "$-1\r\n")
 }

@@ -70,7 +70,7 @@ func NewHandler(a cluster.Admin) http.Handler {
 		mux.HandleFunc("GET /admin/state", func(w http.ResponseWriter, r *http.Request) {
 			partition, err := strconv.ParseUint(r.URL.Query().Get("partition"), 10, 32)
 			if err != nil {
-				answer(w, nil, fmt.Errorf("partition %q: want a number: %w", r.URL.Query().Get("partition"), cluster.ErrInvalid))
+				answer(w, nil, fmt.Errorf("partition %q is not a number: %w", r.URL.Query().Get("partition"), cluster.ErrInvalid))
 				return
 			}
 			s, err := inspector.PartitionState(r.Context(), uint32(partition))
@@ -113,7 +113,7 @@ func ask[T, A any](method func(context.Context, T) (A, error)) http.HandlerFunc 
 		}
 		var req T
 		if err := json.NewDecoder(withoutMark(body)).Decode(&req); err != nil {
-			answer(w, nil, fmt.Errorf("the body is not the JSON that this call takes: %w: %w", err, cluster.ErrInvalid))
+			answer(w, nil, fmt.Errorf("the request body is not valid JSON for this call: %w: %w", err, cluster.ErrInvalid))
 			return
 		}
 		a, err := method(r.Context(), req)

@@ -31,7 +31,8 @@ func (p PeerPort) Guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.TLS == nil {
 			if p.RequireTLS() {
-				refuse(w, r, http.StatusBadRequest, "this port takes only TLS with a certificate of the cluster: use a kvctl and nodes that know --peer-cert-file")
+				refuse(w, r, http.StatusBadRequest, "this port requires TLS with a cluster certificate: use versions of kvctl and kvnode "+
+					"that support --peer-cert-file")
 				return
 			}
 			next.ServeHTTP(w, r)
@@ -47,11 +48,11 @@ func (p PeerPort) Guard(next http.Handler) http.Handler {
 		allowed := !admin && role == pki.RoleNode || admin && role == pki.RoleOperator ||
 			admin && role == pki.RoleViewer && !changes && r.URL.Path != usersPath
 		if !allowed {
-			refuse(w, r, http.StatusForbidden, fmt.Sprintf("a certificate of role %s does not allow this", role))
+			refuse(w, r, http.StatusForbidden, fmt.Sprintf("a certificate with role %s does not permit this request", role))
 			return
 		}
 		if admin && changes {
-			p.Logger.Info("asked to change something", "audit", true, "path", r.URL.Path, "role", role, "address", r.RemoteAddr)
+			p.Logger.Info("received an admin change request", "audit", true, "path", r.URL.Path, "role", role, "address", r.RemoteAddr)
 		}
 		next.ServeHTTP(w, r)
 	})

@@ -74,7 +74,7 @@ func TestACertificateOpensWhatItsRoleMayDo(t *testing.T) {
 		if required {
 			require.Equal(t, []int{400, 400, 400, 400, 400}, status("http", nil))
 			_, err := NewClient(address).Status(t.Context())
-			require.ErrorContains(t, err, "takes only TLS", "an older kvctl shows it to people")
+			require.ErrorContains(t, err, "requires TLS", "an older kvctl shows it to people")
 		} else {
 			require.Equal(t, []int{200, 200, 200, 200, 200}, status("http", nil))
 		}

@@ -90,11 +90,12 @@ func (s *service) newBatch(ctx context.Context, r *kvv1.BatchRequest) (*batch, *
 		}
 		b.ops[i] = op
 		if r.GetAtomic() && !t.Spreads() && t.Slot(op.Key) != t.Slot(b.ops[0].Key) {
-			return nil, invalid("operation %d: its key lies in slot %d and that of operation 0 in slot %d: until all nodes run a build that knows more, the keys "+
-				"of an atomic batch must lie in one, as they do with the same {hash tag}", i, t.Slot(op.Key), t.Slot(b.ops[0].Key))
+			return nil, invalid("operation %d: its key is in slot %d, but the key of operation 0 is in slot %d: until every node is "+
+				"upgraded, the keys of an atomic batch must be in one slot; give them the same {hash tag}",
+				i, t.Slot(op.Key), t.Slot(b.ops[0].Key))
 		}
 		if o.GetGet().GetConsistency() != 0 {
-			return nil, invalid("operation %d: consistency cannot be chosen in a batch", i)
+			return nil, invalid("operation %d: consistency cannot be set in a batch", i)
 		}
 		p := t.Partition(op.Key)
 		if r.GetAtomic() {
@@ -120,7 +121,7 @@ func (s *service) newBatch(ctx context.Context, r *kvv1.BatchRequest) (*batch, *
 // operation checks one operation.
 func operation(o *kvv1.Operation) (operations.Op, *connect.Error) {
 	if o.GetPut().GetIdempotencyKey() != "" || o.GetDelete().GetIdempotencyKey() != "" || o.GetIncrement().GetIdempotencyKey() != "" {
-		return operations.Op{}, invalid("it has an idempotency_key of its own: give one to the batch")
+		return operations.Op{}, invalid("idempotency_key must be set on the batch, not on an operation")
 	}
 	switch o := o.GetOperation().(type) {
 	case *kvv1.Operation_Get:
@@ -132,7 +133,7 @@ func operation(o *kvv1.Operation) (operations.Op, *connect.Error) {
 	case *kvv1.Operation_Increment:
 		return incrementOp(o.Increment)
 	default:
-		return operations.Op{}, invalid("none is set: set get, put, delete or increment")
+		return operations.Op{}, invalid("the operation is empty: set get, put, delete or increment")
 	}
 }
 

@@ -57,13 +57,14 @@ func (p pendingCall) wait() ([]byte, *connect.Error) {
 		// so it must not be touched.
 		p.client.Leave()
 		if p.call.Spec.IsWrite() {
-			return nil, unknownOutcome("the call was given up before its outcome was known")
+			return nil, unknownOutcome("the call was canceled or timed out before its outcome was known")
 		}
 		code := connect.CodeCanceled
 		if errors.Is(p.ctx.Err(), context.DeadlineExceeded) {
 			code = connect.CodeDeadlineExceeded
 		}
-		return nil, apiError(code, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_NOT_EXECUTED}, "the call was given up before there was an answer")
+		return nil, apiError(code, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_NOT_EXECUTED}, "the call was canceled or timed out "+
+			"before a response arrived")
 	}
 	if p.call.Out.IsError() {
 		return nil, replyError(p.call.Out.Buf)
@@ -87,5 +88,5 @@ func (p pendingCall) results(n int) ([]operations.OpResult, *connect.Error) {
 // unreadable is the error for a reply that this version cannot read.
 func unreadable(err error) *connect.Error {
 	return apiError(connect.CodeInternal, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_OUTCOME_UNKNOWN},
-		"a node answered what this one cannot read: %w", err)
+		"malformed response from another node: %w", err)
 }

@@ -31,13 +31,13 @@ func (s *service) stored(database uint32, key []byte) ([]byte, *connect.Error) {
 	case !ok:
 		return nil, noCluster()
 	case t.Databases() == 1:
-		return nil, invalid("databases above 0 can be used when all nodes run a build that knows them")
+		return nil, invalid("databases above 0 are unavailable until every node runs a version that supports them")
 	}
 	return ring.Whole.Stored(nil, int(database), key), nil
 }
 
 func noDatabase(number string) *connect.Error {
-	return invalid("there is no database %s: use 0 to %d", number, ring.Databases-1)
+	return invalid("database %s does not exist: use 0 to %d", number, ring.Databases-1)
 }
 
 // nameOf returns what clients call a key.

@@ -44,7 +44,8 @@ func (s *service) getElements(ctx context.Context, r *kvv1.GetElementsRequest) (
 	case len(r.GetNames()) > 0 && result.Type == store.List:
 		return nil, invalid("the key holds a list, whose elements have no names: use start")
 	case r.GetStart() != 0 && !hasOrder(result.Type):
-		return nil, invalid("the key holds a %s, which has no order: start is for lists, sorted sets and streams", typeName(result.Type))
+		return nil, invalid("the key holds a %s, which is unordered: start applies only to lists, sorted sets and streams",
+			typeName(result.Type))
 	}
 	return &kvv1.GetElementsResponse{
 		Type: kvv1.Type(result.Type), Version: result.Version, ExpireTime: timeOf(result.ExpireAt), Length: found.Length,
@@ -75,10 +76,10 @@ func (s *service) readElements(ctx context.Context, key []byte, query operations
 
 func elementsQuery(r *kvv1.GetElementsRequest) (q operations.ElementsQuery, err *connect.Error) {
 	if len(r.GetNames()) > operations.MaxElements {
-		return q, invalid("%d names: a request has up to %d", len(r.GetNames()), operations.MaxElements)
+		return q, invalid("too many names (%d): the limit is %d per request", len(r.GetNames()), operations.MaxElements)
 	}
 	if len(r.GetNames()) > 0 && r.GetStart() != 0 {
-		return q, invalid("names and start exclude each other")
+		return q, invalid("names and start are mutually exclusive")
 	}
 	q = operations.ElementsQuery{From: r.GetStart(), Count: int64(r.GetLimit())}
 	if q.Count == 0 {
@@ -86,7 +87,7 @@ func elementsQuery(r *kvv1.GetElementsRequest) (q operations.ElementsQuery, err 
 	}
 	if token := r.GetPageToken(); len(token) > 0 {
 		if len(token) != elementsTokenBytes || token[0] != elementsFormat {
-			return q, invalid("page_token is none that this version gives: use it as it came, or leave it out to begin anew")
+			return q, invalid("invalid page_token: pass it unchanged, or omit it to start over")
 		}
 		q.From = int64(binary.LittleEndian.Uint64(token[1:]) & math.MaxInt64)
 	}
@@ -126,10 +127,10 @@ func (s *service) PutElements(ctx context.Context, r *kvv1.PutElementsRequest) (
 		op.Place, op.At = operations.InPlaceOf, place.At
 	}
 	if op.Place != operations.AtTheEnd && (op.Type != store.List || op.Replace) {
-		return nil, invalid("before and at are places in a list that is there: leave them out")
+		return nil, invalid("before and at apply only to an existing list: omit them")
 	}
 	if op.IfAbsent && op.HasVersion {
-		return nil, invalid("if_absent and if_version exclude each other: a key that is absent has no version")
+		return nil, invalid("if_absent and if_version are mutually exclusive")
 	}
 	result, told, err := s.changeElements(ctx, r, op, elements)
 	if err != nil {
@@ -146,11 +147,12 @@ func (s *service) DeleteElements(ctx context.Context, r *kvv1.DeleteElementsRequ
 	}
 	switch {
 	case (len(r.GetNames()) > 0) == (r.Start != nil):
-		return nil, invalid("say which elements: give names, or start")
+		return nil, invalid("no elements are selected: set names or start")
 	case len(r.GetNames()) > 0 && r.GetCount() > 0:
-		return nil, invalid("count is for start: names say themselves how many they are")
+		return nil, invalid("count can be used only with start, not with names")
 	case max(len(r.GetNames()), int(r.GetCount())) > operations.MaxElements:
-		return nil, invalid("%d elements: a request deletes up to %d", max(len(r.GetNames()), int(r.GetCount())), operations.MaxElements)
+		return nil, invalid("too many elements to delete (%d): the limit is %d per request",
+			max(len(r.GetNames()), int(r.GetCount())), operations.MaxElements)
 	}
 	elements := make([]operations.Element, len(r.GetNames()))
 	for i, name := range r.GetNames() {
@@ -161,7 +163,7 @@ func (s *service) DeleteElements(ctx context.Context, r *kvv1.DeleteElementsRequ
 	case err != nil:
 		return nil, err
 	case r.Start != nil && result.Found && !hasOrder(result.Type):
-		return nil, invalid("the key holds a %s, which has no order: give names", typeName(result.Type))
+		return nil, invalid("the key holds a %s, which is unordered: use names", typeName(result.Type))
 	case r.Start == nil && result.Type == store.List:
 		return nil, invalid("the key holds a list, whose elements have no names: use start")
 	}
@@ -181,7 +183,7 @@ func (s *service) IncrementElement(ctx context.Context, r *kvv1.IncrementElement
 		op.Type, op.Score = store.SortedSet, by.Score
 	}
 	if op.Type == store.String || math.IsNaN(op.Score) {
-		return nil, invalid("say what to add: delta to the field of a hash, or score, a number, to the member of a sorted set")
+		return nil, invalid("set delta to increment a hash field, or a numeric score to increment a sorted set member")
 	}
 	result, told, err := s.changeElements(ctx, r, op, []operations.Element{{Name: r.GetName()}})
 	if err != nil {
@@ -224,7 +226,7 @@ func (s *service) changeElements(ctx context.Context, r elementsChange, op opera
 	}
 	result := &results[0]
 	if result.Status == operations.OpWrongType && op.Type != store.String && result.Type != store.String {
-		return nil, nil, wrongType("the key holds a %s, and this is for a %s", typeName(result.Type), typeName(op.Type))
+		return nil, nil, wrongType("the key holds a %s, but this operation requires a %s", typeName(result.Type), typeName(op.Type))
 	}
 	if err := failure(result, 0); err != nil {
 		return nil, nil, err
@@ -240,17 +242,17 @@ func (s *service) changeElements(ctx context.Context, r elementsChange, op opera
 func elementsToPut(r *kvv1.PutElementsRequest) ([]operations.Element, *connect.Error) {
 	kind := store.Kind(r.GetType())
 	if kind == store.String || kind > store.SortedSet {
-		return nil, invalid("type is %s: say what the key holds: a hash, a list, a set or a sorted set", typeWord(r.GetType()))
+		return nil, invalid("invalid type %s: specify a hash, list, set or sorted set", typeWord(r.GetType()))
 	}
 	if n := len(r.GetElements()); n == 0 || n > operations.MaxElements {
-		return nil, invalid("%d elements: a request puts 1 to %d", n, operations.MaxElements)
+		return nil, invalid("the request has %d elements: it must have 1 to %d", n, operations.MaxElements)
 	}
 	out, bytes := make([]operations.Element, len(r.GetElements())), 0
 	for i, e := range r.GetElements() {
 		out[i] = operations.Element{Name: e.GetName(), Value: e.GetValue(), Score: e.GetScore()}
 		if e.ExpireTime != nil {
 			if out[i].ExpireAt = e.GetExpireTime().AsTime().UnixMilli(); e.GetExpireTime().CheckValid() != nil || out[i].ExpireAt <= 0 {
-				return nil, invalid("element %d: its expiry time is none", i)
+				return nil, invalid("element %d: invalid expiration time", i)
 			}
 		}
 		if extra := strayField(kind, &out[i]); extra != "" {
@@ -259,7 +261,7 @@ func elementsToPut(r *kvv1.PutElementsRequest) ([]operations.Element, *connect.E
 		bytes += len(e.GetName()) + len(e.GetValue())
 	}
 	if bytes > MaxValueBytes {
-		return nil, invalid("the elements have %d bytes: a request has up to %d", bytes, MaxValueBytes)
+		return nil, invalid("the elements have %d bytes: the limit is %d per request", bytes, MaxValueBytes)
 	}
 	return out, nil
 }
@@ -274,9 +276,9 @@ func strayField(kind store.Kind, e *operations.Element) string {
 	case kind != store.SortedSet && e.Score != 0:
 		return "scores"
 	case math.IsNaN(e.Score):
-		return "scores that are no numbers"
+		return "NaN scores"
 	case kind != store.Hash && e.ExpireAt != 0:
-		return "elements that expire"
+		return "per-element expiration"
 	}
 	return ""
 }

@@ -92,15 +92,17 @@ func failure(r *operations.OpResult, operation int) *connect.Error {
 	case operations.OpWrongType:
 		detail.Reason = kvv1.Reason_REASON_WRONG_TYPE
 		if r.Type == store.String {
-			return apiError(connect.CodeFailedPrecondition, detail, "the key holds a string: Get, Put and /v1/keys/ are for it")
+			return apiError(connect.CodeFailedPrecondition, detail, "the key holds a string: use Get, Put or /v1/keys/")
 		}
-		return apiError(connect.CodeFailedPrecondition, detail, "the key holds a %s: GetElements, PutElements and /v1/elements/ are for it", typeName(r.Type))
+		return apiError(connect.CodeFailedPrecondition, detail, "the key holds a %s: use GetElements, PutElements or /v1/elements/",
+			typeName(r.Type))
 	case operations.OpNoSuchPlace:
 		detail.Reason = kvv1.Reason_REASON_INVALID
-		return apiError(connect.CodeInvalidArgument, detail, "the list is shorter: it has no such place")
+		return apiError(connect.CodeInvalidArgument, detail, "the list index is out of range")
 	case operations.OpNoRoom:
 		detail.Reason = kvv1.Reason_REASON_INVALID
-		return apiError(connect.CodeInvalidArgument, detail, "a key can have %d elements: use another one for more", command.MaxElements)
+		return apiError(connect.CodeInvalidArgument, detail, "a key can have at most %d elements: use another key for more",
+			command.MaxElements)
 	case operations.OpOverflow:
 		detail.Reason = kvv1.Reason_REASON_OVERFLOW
 		return apiError(connect.CodeOutOfRange, detail, "the sum does not fit into 64 bits")

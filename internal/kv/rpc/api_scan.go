@@ -122,7 +122,8 @@ func (s *service) itemsOf(ctx context.Context, keys []operations.ScannedKey, sho
 		case show == keysOnly:
 			item.Value = nil
 		case k.Item.Type != store.String && show == stringsOnly:
-			return nil, wrongType("the key %q holds a %s: set with_elements to dump it, which this program may not know, or choose a prefix without it",
+			return nil, wrongType("the key %q holds a %s: set with_elements to dump it (an older client may need an upgrade), or choose "+
+				"a prefix that excludes it",
 				item.Key, typeName(k.Item.Type))
 		case k.Item.Type != store.String:
 			item.Value = nil

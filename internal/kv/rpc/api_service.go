@@ -191,10 +191,10 @@ func (s *service) Size(ctx context.Context, r *kvv1.SizeRequest) (*kvv1.SizeResp
 
 func checkKey(key []byte) *connect.Error {
 	if len(key) > MaxKeyBytes {
-		return invalid("the key has %d bytes: a key has up to %d", len(key), MaxKeyBytes)
+		return invalid("the key has %d bytes: the limit is %d", len(key), MaxKeyBytes)
 	}
 	if ring.IsMarked(key) {
-		return invalid("a key cannot begin with these bytes: ringkv marks keys of whole databases with them")
+		return invalid("the key starts with bytes that ringkv reserves for single-partition databases")
 	}
 	return nil
 }
@@ -205,13 +205,13 @@ func putOp(r *kvv1.PutRequest) (operations.Op, *connect.Error) {
 		Previous: r.GetReturnPrevious(), IfVersion: r.GetIfVersion(), HasVersion: r.IfVersion != nil,
 	}
 	if len(op.Value) > MaxValueBytes {
-		return op, invalid("the value has %d bytes: a value has up to %d", len(op.Value), MaxValueBytes)
+		return op, invalid("the value has %d bytes: the limit is %d", len(op.Value), MaxValueBytes)
 	}
 	if op.IfAbsent && op.HasVersion {
-		return op, invalid("if_absent and if_version exclude each other: a key that is absent has no version")
+		return op, invalid("if_absent and if_version are mutually exclusive")
 	}
 	if r.Ttl != nil && op.KeepTTL {
-		return op, invalid("ttl and keep_ttl exclude each other")
+		return op, invalid("ttl and keep_ttl are mutually exclusive")
 	}
 	var err *connect.Error
 	if op.TTL, err = millisOf(r.Ttl); err != nil {
@@ -229,7 +229,7 @@ func millisOf(ttl *durationpb.Duration) (int64, *connect.Error) {
 		return 0, invalid("ttl: %v", err)
 	}
 	if ttl.AsDuration() < time.Millisecond {
-		return 0, invalid("ttl is %v: it must be a millisecond at least", ttl.AsDuration())
+		return 0, invalid("ttl is %v: it must be at least one millisecond", ttl.AsDuration())
 	}
 	return ttl.Seconds*1000 + int64(ttl.Nanos)/1e6, nil // AsDuration ends at 292 years
 }

@@ -388,7 +388,7 @@ func TestBadRequestsAreToldWhatIsWrong(t *testing.T) {
 	long := strings.Repeat("k", MaxKeyBytes+1)
 	for name, err := range map[string]error{
 		"bytes": second(s.kv.Get(ctx, get(long))),
-		"exclude": second(s.kv.Put(ctx, with(put("k", ""), func(r *kvv1.PutRequest) {
+		"mutually exclusive": second(s.kv.Put(ctx, with(put("k", ""), func(r *kvv1.PutRequest) {
 			r.IfAbsent, r.IfVersion = true, &version
 		}))),
 		"millisecond": second(s.kv.Put(ctx, with(put("k", ""), func(r *kvv1.PutRequest) { r.Ttl = durationpb.New(0) }))),
@@ -402,10 +402,10 @@ func TestBadRequestsAreToldWhatIsWrong(t *testing.T) {
 		require.ErrorContains(t, err, name)
 	}
 	for want, r := range map[string]*kvv1.ScanRequest{
-		"page_token is none":   {PageToken: []byte("nonsense")},
-		"another prefix":       {PageToken: pageToken([]byte("a"), place{cursor: 5})},
-		"invalid cursor":       {PageToken: pageToken(nil, place{cursor: math.MaxUint64})},
-		"a key has up to 6553": {Prefix: []byte(long)},
+		"invalid page_token": {PageToken: []byte("nonsense")},
+		"another prefix":     {PageToken: pageToken([]byte("a"), place{cursor: 5})},
+		"invalid cursor":     {PageToken: pageToken(nil, place{cursor: math.MaxUint64})},
+		"the limit is 6553":  {Prefix: []byte(long)},
 	} {
 		stream, err := s.kv.Scan(ctx, r)
 		require.NoError(t, err)

@@ -116,7 +116,8 @@ func (s *service) newWatch(r *kvv1.WatchRequest) (*watch, *connect.Error) {
 			return nil, err
 		}
 		if _, ok := r.GetStart().(*kvv1.WatchRequest_AfterVersion); ok {
-			return nil, invalid("after_version is for a key: a prefix has many partitions with a revision each; use resume_token")
+			return nil, invalid("after_version applies only to a single key, because each partition has its own revision: use " +
+				"resume_token with a prefix")
 		}
 	default:
 		return nil, invalid("no target is set: set key, or prefix (empty for all keys)")
@@ -221,11 +222,12 @@ func watchError(reply []byte, r *operations.ChangesRequest, err *connect.Error) 
 	if oldest, ok := operations.Compacted(reply); ok {
 		return apiError(connect.CodeOutOfRange, &kvv1.ErrorDetail{
 			Reason: kvv1.Reason_REASON_COMPACTED, OldestRevision: oldest, Partition: r.Partition,
-		}, "compacted: the changes of partition %d after revision %d are not kept any more, the oldest that is has revision %d: read the keys anew",
+		}, "compacted: the changes in partition %d after revision %d are no longer available, and the oldest available revision is %d: "+
+			"read the keys again",
 			r.Partition, r.After, oldest)
 	}
 	if newest, ok := operations.Ahead(reply); ok {
-		return invalid("partition %d has no revision %d yet, the newest is %d", r.Partition, r.After, newest)
+		return invalid("partition %d has not reached revision %d: the latest is %d", r.Partition, r.After, newest)
 	}
 	return err
 }
@@ -301,9 +303,9 @@ func (w *watch) next(ctx context.Context) (watchAnswer, *connect.Error) {
 			return a, a.err
 		case <-changed:
 		case <-ctx.Done():
-			return watchAnswer{}, notExecuted("the watch was given up")
+			return watchAnswer{}, notExecuted("the watch was canceled")
 		case <-w.service.stopping:
-			return watchAnswer{}, notExecuted("this node is stopping: go on with another one")
+			return watchAnswer{}, notExecuted("this node is stopping: resume the watch on another node")
 		}
 	}
 }

@@ -61,7 +61,7 @@ const challenge = `Basic realm="ringkv", charset="UTF-8"`
 func (s *service) logIn(r *http.Request) (caller, *connect.Error) {
 	users, who, authorization := s.access.Users(), caller{address: r.RemoteAddr, bare: r.TLS == nil}, r.Header.Get("Authorization")
 	if users == access.Closed() {
-		return who, notExecuted("this node does not know the cluster's users yet: ask another one, or again in a moment")
+		return who, notExecuted("this node has not received the cluster's user list yet: try again shortly, or use another node")
 	}
 	name, ok := "", false
 	scheme, credentials, _ := strings.Cut(authorization, " ")
@@ -76,7 +76,8 @@ func (s *service) logIn(r *http.Request) (caller, *connect.Error) {
 		who.user, ok = users.LoginToken(token)
 	case users.Anonymous() == nil && authorization != "":
 		s.audit.NoLogin()
-		return who, unauthenticated(kvv1.Reason_REASON_NOAUTH, "Authorization begins with %.20q: use Basic with name and password, or Bearer with a token", scheme)
+		return who, unauthenticated(kvv1.Reason_REASON_NOAUTH, "unsupported Authorization scheme %.20q: use Basic with a username and "+
+			"password, or Bearer with a token", scheme)
 	case users.Anonymous() == nil:
 		s.audit.NoLogin()
 		return who, noAuth()
@@ -105,7 +106,8 @@ func wrongPass() *connect.Error {
 }
 
 func noAuth() *connect.Error {
-	return unauthenticated(kvv1.Reason_REASON_NOAUTH, "authentication required: log in with name and password (Authorization: Basic) or a token (Bearer)")
+	return unauthenticated(kvv1.Reason_REASON_NOAUTH, "authentication required: send a username and password (Authorization: Basic) or a "+
+		"token (Bearer)")
 }
 
 // userOf returns who calls, with the rights of this moment: they may have changed since the

@@ -140,7 +140,7 @@ func (w *watch) same(ctx context.Context) *connect.Error {
 		return err
 	}
 	if now.Name() != w.user.Name() || !slices.Equal(now.Selectors(), w.user.Selectors()) {
-		return notExecuted("the rights of this user have changed: go on from here with another watch")
+		return notExecuted("the user's permissions have changed: resume with a new watch")
 	}
 	w.user = now
 	return nil

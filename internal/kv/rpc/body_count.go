@@ -23,7 +23,7 @@ const (
 )
 
 var (
-	errTooManyListed = fmt.Errorf("the request has too many operations or elements: it may have %d, send the rest in further requests",
+	errTooManyListed = fmt.Errorf("the request has too many operations or elements: the limit is %d; send the rest in separate requests",
 		MaxOperations)
 	errTooDeep = fmt.Errorf("the request is nested more than %d levels deep", maxNesting)
 )

@@ -24,10 +24,10 @@ func GuardBrowsers(next http.Handler, advertisedHost string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case origins.Check(r) != nil:
-			writeError(w, forbidden("refused: a web page of another site sent this"))
+			writeError(w, forbidden("refused: cross-site request from a web page"))
 		case fromBrowser(r) && !knownHost(r.Host, advertisedHost):
-			writeError(w, forbidden("refused: a browser calls this node %q, which need not be its name: use its IP address or localhost, "+
-				"or start it with --advertise-host", r.Host))
+			writeError(w, forbidden("refused: a browser request used the unrecognized host name %q: use the node's IP address or "+
+				"localhost, or start the node with --advertise-host", r.Host))
 		default:
 			next.ServeHTTP(w, r)
 		}

@@ -207,7 +207,7 @@ func (c *Client) do(ctx context.Context, method, name string, body, into any) er
 	case err != nil:
 		return err
 	case len(b) > maxAnswer:
-		return fmt.Errorf("%w: it has more than %d MiB", errNotOfANode, maxAnswer>>20)
+		return fmt.Errorf("%w: it exceeds %d MiB", errNotOfANode, maxAnswer>>20)
 	case resp.StatusCode != http.StatusOK:
 		return remoteError(resp, b)
 	case into == nil:
@@ -219,7 +219,7 @@ func (c *Client) do(ctx context.Context, method, name string, body, into any) er
 	return nil
 }
 
-var errNotOfANode = errors.New("the answer is not that of a node")
+var errNotOfANode = errors.New("the response is not from a ringkv node")
 
 func notOfANode(resp *http.Response) error {
 	return fmt.Errorf("%w (status %d)", errNotOfANode, resp.StatusCode)

@@ -23,19 +23,19 @@ func TestWhatIsNoNodeIsNeitherFollowedNorQuoted(t *testing.T) {
 		answer http.HandlerFunc
 		says   string
 	}{
-		"text":            {func(w http.ResponseWriter, _ *http.Request) { http.Error(w, secret, http.StatusInternalServerError) }, "not that of a node (status 500)"},
-		"text that is OK": {func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(secret)) }, "not that of a node (status 200)"},
+		"text":            {func(w http.ResponseWriter, _ *http.Request) { http.Error(w, secret, http.StatusInternalServerError) }, "not from a ringkv node (status 500)"},
+		"text that is OK": {func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(secret)) }, "not from a ringkv node (status 200)"},
 		"others' JSON": {func(w http.ResponseWriter, _ *http.Request) {
 			http.Error(w, `{"error":"`+secret+`"}`, http.StatusForbidden)
-		}, "not that of a node (status 403)"},
+		}, "not from a ringkv node (status 403)"},
 		"another server": {func(w http.ResponseWriter, r *http.Request) {
 			require.NotEqual(t, "/secret", r.URL.Path)
 			http.Redirect(w, r, "/secret", http.StatusFound)
-		}, "not that of a node (status 302)"},
+		}, "not from a ringkv node (status 302)"},
 		"unpacked it is long": {func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Encoding", "gzip")
 			_, _ = w.Write(endless)
-		}, "more than 64 MiB"},
+		}, "exceeds 64 MiB"},
 	} {
 		srv := httptest.NewServer(c.answer)
 		client := NewClient(strings.TrimPrefix(srv.URL, "http://"))

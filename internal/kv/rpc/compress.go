@@ -46,10 +46,10 @@ func bodyOf(w http.ResponseWriter, r *http.Request) (io.Reader, error) {
 	case gzipCoding:
 		z, err := gzip.NewReader(sent)
 		if err != nil {
-			return nil, fmt.Errorf("the body is not compressed as its header says: %w: %w", err, cluster.ErrInvalid)
+			return nil, fmt.Errorf("the body does not match its Content-Encoding: %w: %w", err, cluster.ErrInvalid)
 		}
 		return http.MaxBytesReader(w, z, maxBody), nil
 	default:
-		return nil, fmt.Errorf("content encoding %q: want %s or none: %w", coding, gzipCoding, cluster.ErrInvalid)
+		return nil, fmt.Errorf("unsupported content encoding %q: use %s or none: %w", coding, gzipCoding, cluster.ErrInvalid)
 	}
 }

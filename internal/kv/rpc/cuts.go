@@ -61,7 +61,8 @@ func forThisNode(host backup.Host, next http.Handler) http.Handler {
 		case m == nil || r.Header.Get(headerCluster) != m.ClusterID:
 			answer(w, nil, fmt.Errorf("the call is for cluster %.32q: %w", r.Header.Get(headerCluster), cluster.ErrWrongCluster))
 		case r.Header.Get(headerTo) != string(host.ID()):
-			answer(w, nil, fmt.Errorf("the call is for node %.40q, and this is %s: %w", r.Header.Get(headerTo), host.ID().Short(), cluster.ErrConflict))
+			answer(w, nil, fmt.Errorf("the call is for node %.40q, but this is node %s: %w",
+				r.Header.Get(headerTo), host.ID().Short(), cluster.ErrConflict))
 		default:
 			next.ServeHTTP(w, r)
 		}
@@ -72,7 +73,7 @@ func forThisNode(host backup.Host, next http.Handler) http.Handler {
 func serveState(w http.ResponseWriter, r *http.Request, m backup.Member) {
 	partition, err := strconv.ParseUint(r.URL.Query().Get("partition"), 10, 32)
 	if err != nil {
-		answer(w, nil, fmt.Errorf("partition %q: want a number: %w", r.URL.Query().Get("partition"), cluster.ErrInvalid))
+		answer(w, nil, fmt.Errorf("partition %q is not a number: %w", r.URL.Query().Get("partition"), cluster.ErrInvalid))
 		return
 	}
 	state, err := m.OpenCut(r.Context(), r.URL.Query().Get("cut"), uint32(partition))
@@ -109,7 +110,7 @@ func NewPeer(clusterID string, m *cluster.Member, config func() *tls.Config, pla
 func (p Peer) Led(ctx context.Context) ([]uint32, error) {
 	led, err := answerOf[[]uint32](ctx, p.Client, http.MethodGet, "cuts/led", nil)
 	if errors.Is(err, errNotOfANode) {
-		return nil, fmt.Errorf("it may run an earlier build, which cannot take part in backups: upgrade it (%w)", err)
+		return nil, fmt.Errorf("it may run an older version that does not support backups: upgrade it (%w)", err)
 	}
 	if err != nil {
 		return nil, err

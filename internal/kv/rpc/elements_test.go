@@ -76,23 +76,23 @@ func TestElementsAsPlainHTTPResources(t *testing.T) {
 	}
 	seats[0].http("PUT", "/v1/keys/text", "a string")
 	for path, says := range map[string]string{
-		"GET /v1/keys/jobs":              "the key holds a list: GetElements, PutElements and /v1/elements/ are for it",
+		"GET /v1/keys/jobs":              "the key holds a list: use GetElements, PutElements or /v1/elements/",
 		"POST /v1/keys/jobs?add=1":       "the key holds a list",
-		"GET /v1/elements/text":          "the key holds a string: Get, Put and /v1/keys/ are for it",
+		"GET /v1/elements/text":          "the key holds a string: use Get, Put or /v1/keys/",
 		"GET /v1/elements/jobs?name=a":   "have no names: use start",
-		"GET /v1/elements/jobs?start=x":  "give a number",
+		"GET /v1/elements/jobs?start=x":  "use a number",
 		"GET /v1/elements/jobs?page=x":   "page",
-		"DELETE /v1/elements/jobs":       "give names, or start",
+		"DELETE /v1/elements/jobs":       "set names or start",
 		"DELETE /v1/elements/board?from": "use name, start, count, return",
-		"POST /v1/elements/jobs":         `send such as`,
+		"POST /v1/elements/jobs":         `expected JSON such as`,
 		"PATCH /v1/elements/jobs":        "PUT",
-		`POST /v1/elements/jobs {"type":"hash","elements":[{"name":"a"}]}`:                 "the key holds a list, and this is for a hash",
+		`POST /v1/elements/jobs {"type":"hash","elements":[{"name":"a"}]}`:                 "the key holds a list, but this operation requires a hash",
 		`POST /v1/elements/jobs {"type":"list","elements":[{"name":"a"}]}`:                 "element 0: a list has no names",
-		`POST /v1/elements/jobs?at=9 {"type":"list","elements":[{"value":"a"}]}`:           "no such place",
+		`POST /v1/elements/jobs?at=9 {"type":"list","elements":[{"value":"a"}]}`:           "index is out of range",
 		`POST /v1/elements/jobs {"type":"string","elements":[{"value":"a"}]}`:              "use hash, list, set or sorted_set",
 		`POST /v1/elements/jobs {"type":"list"}`:                                           "0 elements",
-		`POST /v1/elements/new {"type":"sorted_set","elements":[{"score":"nan"}]}`:         "give a number",
-		`PUT /v1/elements/new {"type":"list","continued":true,"elements":[{"value":"a"}]}`: "a part of a longer collection",
+		`POST /v1/elements/new {"type":"sorted_set","elements":[{"score":"nan"}]}`:         "use a number",
+		`PUT /v1/elements/new {"type":"list","continued":true,"elements":[{"value":"a"}]}`: "one page of a larger collection",
 	} {
 		method, rest, _ := strings.Cut(path, " ")
 		target, body, _ := strings.Cut(rest, " ")
@@ -239,5 +239,5 @@ func TestStreamsAreReadAndShortened(t *testing.T) {
 		require.Contains(t, answer, c.answer, "%s %s", c.method, c.path)
 	}
 	_, answer := s.http("POST", "/v1/elements/s", `{"type":"stream","elements":[{"name":"9-0"}]}`)
-	require.Contains(t, answer, "say what the key holds: a hash, a list, a set or a sorted set")
+	require.Contains(t, answer, "specify a hash, list, set or sorted set")
 }

@@ -18,7 +18,7 @@ func NewHealthHandler(h Health, metrics http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		if !h.Healthy() {
-			http.Error(w, "the event loops do not run", http.StatusServiceUnavailable)
+			http.Error(w, "the event loops are not running", http.StatusServiceUnavailable)
 			return
 		}
 		fmt.Fprintln(w, "ok")
@@ -31,7 +31,7 @@ func NewHealthHandler(h Health, metrics http.Handler) http.Handler {
 		fmt.Fprintln(w, "ok")
 	})
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintln(w, "/healthz  whether the process works\n/readyz   whether the node can serve\n/metrics  for Prometheus")
+		fmt.Fprintln(w, "/healthz  liveness\n/readyz   readiness\n/metrics  Prometheus metrics")
 	})
 	if metrics != nil {
 		mux.Handle("GET /metrics", metrics)

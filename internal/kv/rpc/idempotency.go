@@ -36,12 +36,12 @@ func requestName(ctx context.Context, field string) (string, *connect.Error) {
 			return "", err
 		}
 		if key != "" && header != "" && key != header {
-			return "", invalid("idempotency_key is %q and the header %s has %q: give one", key, idempotencyHeader, header)
+			return "", invalid("idempotency_key is %q, but the %s header is %q: set only one", key, idempotencyHeader, header)
 		}
 		key = cmp.Or(key, header)
 	}
 	if len(key) > MaxIdempotencyKeyBytes {
-		return "", invalid("the idempotency key has %d bytes: it has up to %d", len(key), MaxIdempotencyKeyBytes)
+		return "", invalid("the idempotency key has %d bytes: the limit is %d", len(key), MaxIdempotencyKeyBytes)
 	}
 	return key, nil
 }
@@ -63,7 +63,7 @@ func idempotencyKey(h http.Header) (string, *connect.Error) {
 		ok = ok && key[i] >= ' ' && key[i] <= '~'
 	}
 	if len(values) > 1 || !ok || key == "" {
-		return "", invalid("%s is %q: give one key, printable ASCII of 1 to %d characters, in quotes or not",
+		return "", invalid("%s is %q: send one key of 1 to %d printable ASCII characters, optionally quoted",
 			idempotencyHeader, strings.Join(values, ", "), MaxIdempotencyKeyBytes)
 	}
 	return key, nil

@@ -135,7 +135,7 @@ func TestAnIdempotencyKeyInAHeader(t *testing.T) {
 	}
 	resp, body := s.http("POST", "/kv.v1.KV/Increment", `{"key":"bQ==","idempotencyKey":"x"}`, "Content-Type: application/json", "Idempotency-Key: y")
 	require.Equal(t, http.StatusBadRequest, resp.StatusCode)
-	require.Contains(t, body, "give one")
+	require.Contains(t, body, "set only one")
 }
 
 // TestACounterGrowsExactlyOnceWhileLeadersDie: writers repeat an Increment, at any node,

@@ -147,7 +147,7 @@ func reserve(ctx context.Context, hold *budget.Hold, n int64) *connect.Error {
 		}
 		return nil
 	case <-ctx.Done():
-		return notExecuted("the call was given up while it waited for memory")
+		return notExecuted("the call was canceled or timed out while waiting for memory")
 	}
 }
 

@@ -39,7 +39,7 @@ func TestElementsAreCountedBeforeTheyAreParsed(t *testing.T) {
 		handler.ServeHTTP(response, request)
 		runtime.ReadMemStats(&after)
 		require.Equal(t, http.StatusBadRequest, response.Code, test.path)
-		require.Contains(t, response.Body.String(), "too many operations or elements: it may have 10000", test.path)
+		require.Contains(t, response.Body.String(), "too many operations or elements: the limit is 10000", test.path)
 		require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(16*len(test.body)), test.path)
 	}
 }

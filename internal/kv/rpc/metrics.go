@@ -26,14 +26,15 @@ func NewMetrics() *Metrics {
 	call := []string{"protocol", "call"}
 	return &Metrics{
 		open: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "ringkv_api_calls_open", Help: "Calls of HTTP and gRPC clients that are being answered. Those of Watch are the watches that run.",
+			Name: "ringkv_api_calls_open", Help: "HTTP and gRPC calls in progress. For Watch, this is the number of open watches.",
 		}, call),
 		took: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "ringkv_api_call_seconds", Help: "Time that calls of HTTP and gRPC clients took; not of Watch, which has no end.",
+			Name: "ringkv_api_call_seconds", Help: "Duration of HTTP and gRPC calls, excluding Watch.",
 			Buckets: []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
 		}, call),
 		errors: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "ringkv_api_call_errors_total", Help: "Calls of HTTP and gRPC clients that ended with an error, by its code. not_found can be a key that is not there.",
+			Name: "ringkv_api_call_errors_total", Help: "HTTP and gRPC calls that returned an error, by code. not_found includes reads " +
+				"of missing keys.",
 		}, append(call, "code")),
 	}
 }

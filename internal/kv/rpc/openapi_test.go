@@ -69,7 +69,7 @@ func TestTheDescriptionHasWhatIsServed(t *testing.T) {
 			for _, query := range []string{"a=1", "add=1&a=1"} { // a POST of elements is one of two
 				_, body := ask(method, path+start+query)
 				require.Contains(t, body, `\"a\"`, "%s %s", method, path)
-				if list := regexp.MustCompile(`here: use ([a-z, ]+)`).FindStringSubmatch(body); list != nil {
+				if list := regexp.MustCompile(`on this path: use ([a-z, ]+)`).FindStringSubmatch(body); list != nil {
 					known = append(known, strings.Split(list[1], ", ")...)
 				}
 			}

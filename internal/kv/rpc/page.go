@@ -61,7 +61,7 @@ func readPageToken(token, prefix []byte) (p place, err *connect.Error) {
 	case len(token) == 0:
 		return p, nil
 	case !(len(token) == cursorBytes && token[0] == cursorFormat || len(token) == withinBytes && token[0] == withinFormat):
-		return p, invalid("page_token is none that this version gives: use it as it came, or leave it out to begin anew")
+		return p, invalid("invalid page_token: pass it unchanged, or omit it to start over")
 	case binary.LittleEndian.Uint32(token[1:]) != prefixHash(prefix):
 		return p, invalid("page_token belongs to another prefix")
 	}
@@ -69,7 +69,7 @@ func readPageToken(token, prefix []byte) (p place, err *connect.Error) {
 	if token[0] == withinFormat {
 		p.within, p.until, p.after = true, binary.LittleEndian.Uint64(token[13:]), binary.LittleEndian.Uint64(token[21:])
 		if !before(p.cursor, p.until) {
-			return p, invalid("page_token is none that this version gives: use it as it came, or leave it out to begin anew")
+			return p, invalid("invalid page_token: pass it unchanged, or omit it to start over")
 		}
 	}
 	return p, nil

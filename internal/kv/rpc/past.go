@@ -47,14 +47,14 @@ func (h *rest) past(w http.ResponseWriter, r *http.Request) {
 	unescaped, pathErr := url.PathUnescape(path)
 	switch {
 	case !ok:
-		writeError(w, invalid("this node has no backups to look into"))
+		writeError(w, invalid("historical reads require backups, which this node does not have"))
 		return
 	case errors.Join(err, timeErr, pathErr) != nil:
-		writeError(w, invalid("after %s comes a moment such as 2026-12-21T14:03:00Z, and then keys or elements", pastPath))
+		writeError(w, invalid("%s must be followed by a timestamp such as 2026-12-21T14:03:00Z, and then keys or elements", pastPath))
 		return
 	case path != keysPath && path != functionsResource &&
 		!strings.HasPrefix(path, keysPath+"/") && !strings.HasPrefix(path, elementsPath+"/"):
-		writeError(w, invalid("of the past only keys and elements are served, and functions"))
+		writeError(w, invalid("historical reads support only keys, elements and functions"))
 		return
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		methodNotAllowed(w, r, "GET, HEAD")

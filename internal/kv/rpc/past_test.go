@@ -81,8 +81,8 @@ func TestThePastIsReadWithTheRightsOfToday(t *testing.T) {
 		{"GET", moment + "/keys?db=9&values=true", "reader", 200, `"key":"app:1","value":"of 9"`},
 		{"GET", moment + "/elements/app:1", "all", 412, "string"},
 		{"GET", "2026-12-21T14:04:00Z/keys/app:1", "all", 400, "that moment is not covered"},
-		{"GET", "yesterday/keys/app:1", "all", 400, "comes a moment"},
-		{"GET", moment + "/watch", "all", 400, "only keys and elements"},
+		{"GET", "yesterday/keys/app:1", "all", 400, "followed by a timestamp"},
+		{"GET", moment + "/watch", "all", 400, "only keys, elements and functions"},
 		{"PUT", moment + "/keys/app:1", "all", 405, ""},
 	} {
 		url := server.URL

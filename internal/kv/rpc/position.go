@@ -114,5 +114,5 @@ func covers(told, wanted map[uint32]uint64, d *ring.Division) bool {
 }
 
 func badToken() *connect.Error {
-	return invalid("resume_token is none that this version gives: use it as it came")
+	return invalid("invalid resume_token: pass it unchanged")
 }

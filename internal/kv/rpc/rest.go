@@ -86,7 +86,7 @@ func (h *rest) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		key, err := url.PathUnescape(escaped)
 		if err != nil {
-			writeError(w, invalid("the key in the path: %v", err))
+			writeError(w, invalid("invalid key in the path: %v", err))
 			return
 		}
 		if escaped == "" {
@@ -116,15 +116,15 @@ func keyInQuery(r *http.Request) (key string, rest *http.Request) {
 func checkParameters(r *http.Request, known ...string) error {
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return invalid("the parameters cannot be read: %v", err)
+		return invalid("invalid query parameters: %v", err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(query)) {
 		switch {
 		case slices.Contains(known, name):
 		case len(known) == 0:
-			return invalid("%s takes no parameters here, and not %q", r.Method, name)
+			return invalid("%s takes no parameters on this path, but got %q", r.Method, name)
 		default:
-			return invalid("%s knows no parameter %q here: use %s", r.Method, name, strings.Join(known, ", "))
+			return invalid("%s has no parameter %q on this path: use %s", r.Method, name, strings.Join(known, ", "))
 		}
 	}
 	return nil
@@ -200,7 +200,7 @@ func parseTTL(s string) (time.Duration, *connect.Error) {
 	}
 	d, err := time.ParseDuration(s)
 	if err != nil {
-		return 0, invalid("ttl is %q: give seconds, a duration such as 1h30m or 250ms, or keep", s)
+		return 0, invalid("ttl is %q: use seconds, a duration such as 1h30m or 250ms, or keep", s)
 	}
 	return d, nil
 }
@@ -212,7 +212,7 @@ func consistencyOf(r *http.Request) (kvv1.Consistency, *connect.Error) {
 	case anyConsistency:
 		return kvv1.Consistency_CONSISTENCY_ANY_REPLICA, nil
 	default:
-		return 0, invalid("consistency is %q: use %s, or leave it out", c, anyConsistency)
+		return 0, invalid("consistency is %q: use %s, or omit it", c, anyConsistency)
 	}
 }
 
@@ -303,5 +303,5 @@ func errorOf(err error) errorJSON {
 
 func methodNotAllowed(w http.ResponseWriter, r *http.Request, allowed string) {
 	w.Header().Set("Allow", allowed)
-	writeJSON(w, http.StatusMethodNotAllowed, errorJSON{Code: "unimplemented", Reason: "INVALID", Message: r.Method + " is not served here: " + allowed + " are"})
+	writeJSON(w, http.StatusMethodNotAllowed, errorJSON{Code: "unimplemented", Reason: "INVALID", Message: r.Method + " is not allowed on this path: use " + allowed})
 }

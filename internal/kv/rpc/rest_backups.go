@@ -18,7 +18,7 @@ func (h *rest) backupsOf(r *http.Request, right string) (cluster.BackupAdmin, *c
 	}
 	admin, ok := h.service.backend.(cluster.BackupAdmin)
 	if !ok {
-		return nil, invalid("this node makes no backups")
+		return nil, invalid("this node does not support backups")
 	}
 	return admin, nil
 }
@@ -48,7 +48,7 @@ func (h *rest) startBackup(w http.ResponseWriter, r *http.Request) {
 		Name string `json:"name"`
 	}
 	if r.ContentLength != 0 {
-		err = readAdminBody(r, &wish, `{"name": "before-upgrade"}, or nothing`)
+		err = readAdminBody(r, &wish, `{"name": "before-upgrade"}, or an empty body`)
 	}
 	placement, ok := h.service.backend.Placement()
 	if err == nil && !ok {

@@ -28,15 +28,15 @@ func conditions(r *http.Request) (when condition, err *connect.Error) {
 	if match := r.Header.Values("If-Match"); len(match) > 0 {
 		when.matches, when.present, when.versions = true, anyTag(match), versions(match, strongly)
 		if _, ok := entityTags(match); !ok {
-			return when, invalid("If-Match is %q: give versions, as the ETag shows them, or * for any", strings.Join(match, ", "))
+			return when, invalid("If-Match is %q: use versions from the ETag header, or * for any version", strings.Join(match, ", "))
 		}
 	}
 	if none := r.Header.Values("If-None-Match"); len(none) > 0 {
 		if !anyTag(none) {
-			return when, invalid("If-None-Match is %q: for writes only * is of use", strings.Join(none, ", "))
+			return when, invalid("If-None-Match is %q: writes support only *", strings.Join(none, ", "))
 		}
 		if when.matches {
-			return when, invalid("If-Match and If-None-Match: * exclude each other")
+			return when, invalid("If-Match and If-None-Match: * are mutually exclusive")
 		}
 		when.absent = true
 	}
@@ -57,7 +57,7 @@ func (when condition) single() *uint64 {
 func (when condition) idempotencyKey(h http.Header) (string, *connect.Error) {
 	key, err := idempotencyKey(h)
 	if err == nil && key != "" && when.matches && when.single() == nil {
-		err = invalid("Idempotency-Key and an If-Match that does not name one version exclude each other: read the key, and name its version")
+		err = invalid("with Idempotency-Key, If-Match must name exactly one version: read the key to get its version")
 	}
 	return key, err
 }
@@ -91,7 +91,7 @@ func (h *rest) under(ctx context.Context, key []byte, when condition, write func
 			return err
 		}
 	}
-	return notExecuted("others write to the key all the time")
+	return notExecuted("too many concurrent writes to the key: try again")
 }
 
 // notMet is the error for a condition that a key with that version does not meet; 0: there

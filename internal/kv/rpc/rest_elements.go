@@ -56,7 +56,7 @@ func (s *score) UnmarshalJSON(b []byte) error {
 func parseScore(text string) (float64, error) {
 	n, err := strconv.ParseFloat(text, 64)
 	if err != nil || math.IsNaN(n) {
-		return 0, fmt.Errorf("score is %q: give a number, inf or -inf", text)
+		return 0, fmt.Errorf("score is %q: use a number, inf or -inf", text)
 	}
 	return n, nil
 }
@@ -89,7 +89,7 @@ func ElementsAsJSON(of kvv1.Type, elements []*kvv1.Element) []ElementJSON {
 func (l *ElementJSON) message() (*kvv1.Element, error) {
 	e := &kvv1.Element{Name: l.NameBase64, Value: l.ValueBase64}
 	if l.Name != nil && l.NameBase64 != nil || l.Value != nil && l.ValueBase64 != nil {
-		return nil, errors.New("give text or base64, not both")
+		return nil, errors.New("set either text or base64, not both")
 	}
 	if l.Name != nil {
 		e.Name = []byte(*l.Name)
@@ -103,7 +103,7 @@ func (l *ElementJSON) message() (*kvv1.Element, error) {
 	if l.Expires != "" {
 		at, err := time.Parse(time.RFC3339Nano, l.Expires)
 		if err != nil {
-			return nil, fmt.Errorf("expires is %q: give a time such as 2030-01-31T12:00:00Z", l.Expires)
+			return nil, fmt.Errorf("expires is %q: use a timestamp such as 2030-01-31T12:00:00Z", l.Expires)
 		}
 		e.ExpireTime = timestamppb.New(at)
 	}
@@ -163,13 +163,13 @@ func (h *rest) getElements(r *http.Request, key []byte) (any, *connect.Error) {
 		return nil, err
 	}
 	if limit < 0 || limit > math.MaxUint32 {
-		return nil, invalid("limit is %d: give a number, 0 for a page", limit)
+		return nil, invalid("limit is %d: use a positive number, or 0 for the default page size", limit)
 	}
 	req.Limit = uint32(limit)
 	if v := query.Get("page"); v != "" {
 		token, derr := base64.RawURLEncoding.DecodeString(v)
 		if derr != nil {
-			return nil, invalid("page is %q: use what the answer before says", v)
+			return nil, invalid("page is %q: use the token from the previous response", v)
 		}
 		req.PageToken = token
 	}
@@ -192,7 +192,7 @@ func numbersOf(query url.Values, numbers map[string]*int64) *connect.Error {
 		}
 		var err error
 		if *n, err = strconv.ParseInt(query.Get(name), 10, 64); err != nil {
-			return invalid("%s is %q: give a number", name, query.Get(name))
+			return invalid("%s is %q: use a number", name, query.Get(name))
 		}
 	}
 	return nil
@@ -228,7 +228,7 @@ func (h *rest) putElements(r *http.Request, key []byte) (any, *connect.Error) {
 	}
 	switch {
 	case query.Has("before") && query.Has("at"):
-		return nil, invalid("before and at exclude each other")
+		return nil, invalid("before and at are mutually exclusive")
 	case query.Has("before"):
 		req.Place = &kvv1.PutElementsRequest_Before{Before: before}
 	case query.Has("at"):
@@ -255,7 +255,7 @@ func elementsInBody(r *http.Request) (*kvv1.PutElementsRequest, *connect.Error) 
 	in.DisallowUnknownFields()
 	err := in.Decode(&body)
 	if err == nil && in.More() {
-		err = errors.New("something follows the object")
+		err = errors.New("unexpected data after the JSON object")
 	}
 	if errors.Is(err, io.EOF) {
 		err = errors.New("it is empty")
@@ -264,10 +264,10 @@ func elementsInBody(r *http.Request) (*kvv1.PutElementsRequest, *connect.Error) 
 		return nil, invalid("%v", err)
 	}
 	if err != nil {
-		return nil, bodyError(err, invalid(`the body: %v: send such as {"type":"hash","elements":[{"name":"colour","value":"red"}]}`, err))
+		return nil, bodyError(err, invalid(`invalid request body: %v: expected JSON such as {"type":"hash","elements":[{"name":"colour","value":"red"}]}`, err))
 	}
 	if r.Method == http.MethodPut && (body.Continued || body.Page != "") {
-		return nil, invalid("the body is a part of a longer collection: PUT the first one without page, and POST the others")
+		return nil, invalid("the body is one page of a larger collection: PUT the first page without its page field, and POST the others")
 	}
 	return putRequest(body.Type, body.Elements)
 }
@@ -292,7 +292,7 @@ func putRequest(kind string, elements []ElementJSON) (*kvv1.PutElementsRequest, 
 func oneCondition(r *http.Request) (version *uint64, absent bool, _ *connect.Error) {
 	when, err := conditions(r)
 	if err == nil && when.matches && when.single() == nil {
-		err = invalid("If-Match is %q: for elements name one version", strings.Join(r.Header.Values("If-Match"), ", "))
+		err = invalid("If-Match is %q: element writes require exactly one version", strings.Join(r.Header.Values("If-Match"), ", "))
 	}
 	return when.single(), when.absent, err
 }
@@ -301,7 +301,8 @@ func (h *rest) addToElement(r *http.Request, key []byte) (any, *connect.Error) {
 	query, req := r.URL.Query(), &kvv1.IncrementElementRequest{Database: h.database, Key: key, Name: []byte(r.URL.Query().Get("name"))}
 	when, err := conditions(r)
 	if err == nil && when.any() {
-		err = invalid("adding knows no If-Match and no If-None-Match: read the element, and put it under the key's version")
+		err = invalid("increments do not support If-Match or If-None-Match: read the element, then write it with the key's version " +
+			"in If-Match")
 	}
 	if err == nil {
 		req.IdempotencyKey, err = idempotencyKey(r.Header)
@@ -310,7 +311,7 @@ func (h *rest) addToElement(r *http.Request, key []byte) (any, *connect.Error) {
 		return nil, err
 	}
 	if !query.Has("name") || query.Has("add") == query.Has("score") {
-		return nil, invalid("give name, and either add for an integer in a hash or score for a member of a sorted set")
+		return nil, invalid("set name, and either add (for an integer in a hash) or score (for a sorted set member)")
 	}
 	if query.Has("add") {
 		delta := int64(0)
@@ -341,7 +342,7 @@ func (h *rest) deleteElements(r *http.Request, key []byte) (any, *connect.Error)
 	var err *connect.Error
 	var absent bool
 	if req.IfVersion, absent, err = oneCondition(r); err == nil && absent {
-		err = invalid("If-None-Match: * makes no sense for a deletion")
+		err = invalid("DELETE does not support If-None-Match: *")
 	}
 	if err == nil {
 		req.IdempotencyKey, err = idempotencyKey(r.Header)
@@ -360,7 +361,7 @@ func (h *rest) deleteElements(r *http.Request, key []byte) (any, *connect.Error)
 		req.Start = &start
 	}
 	if count < 0 || count > math.MaxUint32 {
-		return nil, invalid("count is %d: give how many to delete", count)
+		return nil, invalid("count is %d: use the number of elements to delete", count)
 	}
 	req.Count = uint32(count)
 	if v := query.Get("return"); v != "" {

@@ -54,15 +54,15 @@ func expiryIn(r *http.Request) (int64, *connect.Error) {
 	case err != nil:
 		return 0, err
 	case r.URL.Query().Has("add"):
-		return 0, invalid("add and ttl exclude each other: send two requests")
+		return 0, invalid("add and ttl are mutually exclusive: send two requests")
 	case when.any():
-		return 0, invalid("POST knows no If-Match and no If-None-Match: a time to live replaces no value")
+		return 0, invalid("setting a TTL with POST does not support If-Match or If-None-Match")
 	case ttl == never:
 		return 0, nil
 	}
 	d, err := parseTTL(ttl)
 	if err != nil {
-		return 0, invalid("ttl is %q: give seconds, a duration such as 1h30m or 250ms, or never", ttl)
+		return 0, invalid("ttl is %q: use seconds, a duration such as 1h30m or 250ms, or never", ttl)
 	}
 	return millisOf(durationpb.New(d))
 }

@@ -111,12 +111,12 @@ func listRequest(r *http.Request) (req *kvv1.ScanRequest, values bool, err error
 	}
 	if v := query.Get("limit"); v != "" {
 		if req.Limit, err = strconv.ParseUint(v, 10, 64); err != nil {
-			return nil, false, invalid("limit is %q: give a number, 0 for all", v)
+			return nil, false, invalid("limit is %q: use a positive number, or 0 for no limit", v)
 		}
 	}
 	if v := query.Get("page"); v != "" {
 		if req.PageToken, err = base64.RawURLEncoding.DecodeString(v); err != nil {
-			return nil, false, invalid("page is %q: use what the last line of a list says", v)
+			return nil, false, invalid("page is %q: use the token from the last line of the previous response", v)
 		}
 	}
 	return req, values, nil

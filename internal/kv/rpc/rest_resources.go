@@ -41,7 +41,7 @@ func (h *rest) resource(w http.ResponseWriter, r *http.Request, path string) {
 	if parent, escaped, _ := strings.Cut(strings.TrimPrefix(path, "/v1/"), "/"); !known && escaped != "" {
 		name, err := url.PathUnescape(escaped)
 		if err != nil {
-			writeError(w, invalid("the name in the path: %v", err))
+			writeError(w, invalid("invalid name in the path: %v", err))
 			return
 		}
 		r.SetPathValue("name", name)
@@ -49,7 +49,7 @@ func (h *rest) resource(w http.ResponseWriter, r *http.Request, path string) {
 	}
 	if !known {
 		writeError(w, apiError(connect.CodeUnimplemented, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_INVALID},
-			"nothing is served at %s: /v1/keys/{key}, /v1/elements/{key}, %s and /kv.v1.KV/ are; see /openapi.yaml",
+			"unknown path %s: use /v1/keys/{key}, /v1/elements/{key}, %s or /kv.v1.KV/; see /openapi.yaml",
 			r.URL.Path, strings.Join(slices.Sorted(maps.Keys(resources)), ", ")))
 		return
 	}

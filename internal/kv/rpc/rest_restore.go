@@ -46,11 +46,11 @@ func (h *rest) restore(w http.ResponseWriter, r *http.Request) {
 	in := json.NewDecoder(&countedJSON{Reader: http.MaxBytesReader(nil, r.Body, maxRequestBytes)})
 	in.DisallowUnknownFields()
 	if err := in.Decode(&body); err != nil {
-		writeError(w, bodyError(err, invalid(`the body: %v: send such as {"keys":[{"keyBase64":"aw==","valueBase64":"dg=="}]}`, err)))
+		writeError(w, bodyError(err, invalid(`invalid request body: %v: expected JSON such as {"keys":[{"keyBase64":"aw==","valueBase64":"dg=="}]}`, err)))
 		return
 	}
 	if len(body.Keys) > MaxRestoredKeys {
-		writeError(w, invalid("%d keys: a request has up to %d", len(body.Keys), MaxRestoredKeys))
+		writeError(w, invalid("too many keys (%d): the limit is %d per request", len(body.Keys), MaxRestoredKeys))
 		return
 	}
 	failures := make([]*connect.Error, len(body.Keys))
@@ -84,7 +84,7 @@ func (s *service) restoreKey(ctx context.Context, k *RestoredKey, once string) *
 	expires, at := !k.Expires.IsZero(), strconv.FormatInt(max(k.Expires.UnixMilli(), 1), 10)
 	if k.Type == "" {
 		if len(k.Elements) > 0 || k.Continued || len(k.Value) > MaxValueBytes {
-			return invalid("a string has a value of up to %d bytes and no elements", MaxValueBytes)
+			return invalid("a string must have a value of at most %d bytes and no elements", MaxValueBytes)
 		}
 		if err := s.allowCommand(ctx, "set", string(k.Key), ""); err != nil {
 			return err

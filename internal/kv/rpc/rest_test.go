@@ -116,7 +116,7 @@ func TestIfMatchStarIsMetByAnyVersion(t *testing.T) {
 	require.Equal(t, http.StatusBadRequest, resp.StatusCode, body)
 	resp, body = s.http("PUT", "/v1/keys/k", "three", "If-Match: *", "Idempotency-Key: a")
 	require.Equal(t, http.StatusBadRequest, resp.StatusCode, body)
-	require.Contains(t, body, "exclude each other")
+	require.Contains(t, body, "must name exactly one version")
 	_, body = s.http("DELETE", "/v1/keys/k", "", "If-Match: *")
 	require.JSONEq(t, `{"deleted":true}`, body)
 }
@@ -173,14 +173,14 @@ func TestBadPlainRequestsAreToldWhatIsWrong(t *testing.T) {
 		{"PUT", "/v1/keys/k", "If-Match: abc", 400, "If-Match"},
 		{"PUT", "/v1/keys/k", "If-Match: \"1", 400, "If-Match"},
 		{"PUT", "/v1/keys/k", "If-None-Match: \"1\"", 400, "If-None-Match"},
-		{"DELETE", "/v1/keys/k", "If-None-Match: *", 400, "makes no sense"},
-		{"POST", "/v1/keys/k?add=1", "If-Match: *", 400, "POST knows no If-Match"},
-		{"POST", "/v1/keys/k?add=1", "If-None-Match: *", 400, "POST knows no If-Match"},
+		{"DELETE", "/v1/keys/k", "If-None-Match: *", 400, "does not support If-None-Match"},
+		{"POST", "/v1/keys/k?add=1", "If-Match: *", 400, "POST does not support If-Match"},
+		{"POST", "/v1/keys/k?add=1", "If-None-Match: *", 400, "POST does not support If-Match"},
 		{"POST", "/v1/keys/k", "", 400, "?add="},
 		{"POST", "/v1/keys/k?ttl=soon", "", 400, "or never"},
 		{"POST", "/v1/keys/k?ttl=-1", "", 400, "millisecond"},
-		{"POST", "/v1/keys/k?ttl=1&add=1", "", 400, "exclude each other"},
-		{"POST", "/v1/keys/k?ttl=1", "If-Match: *", 400, "POST knows no If-Match"},
+		{"POST", "/v1/keys/k?ttl=1&add=1", "", 400, "are mutually exclusive"},
+		{"POST", "/v1/keys/k?ttl=1", "If-Match: *", 400, "POST does not support If-Match"},
 		{"PATCH", "/v1/keys/k", "", 405, "PUT"},
 		{"DELETE", "/v1/size", "", 405, "GET"},
 		{"GET", "/v1/keys?limit=x", "", 400, "limit is"},
@@ -188,13 +188,13 @@ func TestBadPlainRequestsAreToldWhatIsWrong(t *testing.T) {
 		{"GET", "/v1/keys?page=AAAA", "", 400, "page_token"},
 		{"GET", "/v1/keys?values=x", "", 400, "values is"},
 		{"GET", "/v1/keys/k?consistency=x", "", 400, "consistency is"},
-		{"PUT", "/v1/keys/k?tll=5", "", 400, `knows no parameter \"tll\" here: use ttl`},
-		{"GET", "/v1/keys/k?ttl=5", "", 400, `knows no parameter \"ttl\" here: use consistency`},
+		{"PUT", "/v1/keys/k?tll=5", "", 400, `has no parameter \"tll\" on this path: use ttl`},
+		{"GET", "/v1/keys/k?ttl=5", "", 400, `has no parameter \"ttl\" on this path: use consistency`},
 		{"DELETE", "/v1/keys/k?if=1", "", 400, "use db"},
 		{"GET", "/v1/keys?prefx=a", "", 400, "use prefix, values"},
 		{"GET", "/v1/watch?revision=1", "", 400, "use key, prefix, after"},
 		{"GET", "/v1/size?prefix=a", "", 400, "use db"},
-		{"PUT", "/v1/keys/k?ttl=5;a", "", 400, "cannot be read"},
+		{"PUT", "/v1/keys/k?ttl=5;a", "", 400, "invalid query parameters"},
 		{"GET", "/nothing", "", 404, "/v1/keys"},
 	} {
 		resp, body := s.http(c.method, c.path, "", c.header)
@@ -251,7 +251,7 @@ func TestAWatchAsLinesOfJSON(t *testing.T) {
 		}
 		require.Equal(t, "put w/1 after", line.Kind+" "+line.Key+" "+line.Value)
 	}
-	for query, says := range map[string]string{"": "no target", "key=k&prefix=p": "exclude", "key=k&after=x": "after is", "key=k&resume=%25": "resume is"} {
+	for query, says := range map[string]string{"": "no target", "key=k&prefix=p": "mutually exclusive", "key=k&after=x": "after is", "key=k&resume=%25": "resume is"} {
 		resp, body := seats[0].http("GET", "/v1/watch?"+query, "")
 		require.Equal(t, http.StatusBadRequest, resp.StatusCode, body)
 		require.Contains(t, body, says)

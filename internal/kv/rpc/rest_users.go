@@ -57,7 +57,7 @@ func (h *rest) changeUser(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("name")
 	when, err := conditions(r)
 	if err == nil && when.matches {
-		err = invalid("users have no versions: leave If-Match out")
+		err = invalid("users have no versions: omit If-Match")
 	}
 	if err == nil {
 		err = h.service.allowCommand(r.Context(), "acl", "setuser", name)
@@ -76,7 +76,7 @@ func (h *rest) changeUser(w http.ResponseWriter, r *http.Request) {
 	case keeper.Users().User(name) == nil:
 		status, rules = http.StatusCreated, append([]string{"on"}, rules...)
 	case when.absent:
-		writeError(w, apiError(connect.CodeFailedPrecondition, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_INVALID}, "there is a user %s already", name))
+		writeError(w, apiError(connect.CodeFailedPrecondition, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_INVALID}, "user %s already exists", name))
 		return
 	}
 	if change.NewPassword {
@@ -109,7 +109,7 @@ func (h *rest) deleteUser(w http.ResponseWriter, r *http.Request) {
 func (h *rest) changeUsers(ctx context.Context, change cluster.ChangeUsers) *connect.Error {
 	s := h.service
 	if s.access == nil {
-		return invalid("users cannot be changed: there is one, default, who may do everything")
+		return invalid("users cannot be changed: this server has only the default user, with all permissions")
 	}
 	user, err := s.userOf(ctx)
 	if err != nil {
@@ -138,13 +138,13 @@ func readAdminBody(r *http.Request, into any, example string) *connect.Error {
 	in.DisallowUnknownFields()
 	err := in.Decode(into)
 	if err == nil && in.More() {
-		err = errors.New("something follows the object")
+		err = errors.New("unexpected data after the JSON object")
 	}
 	if errors.Is(err, io.EOF) {
 		err = errors.New("it is empty")
 	}
 	if err != nil {
-		return invalid("the body: %v: send such as %s", err, example)
+		return invalid("invalid request body: %v: expected JSON such as %s", err, example)
 	}
 	return nil
 }

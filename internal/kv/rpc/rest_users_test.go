@@ -53,13 +53,13 @@ func TestUsersAreAddedChangedAndDeletedByWhoMay(t *testing.T) {
 		status                     int
 		says                       string
 	}{
-		{"POST", shop, `{"rules": []}`, "If-None-Match: *", 412, "there is a user shop already"},
+		{"POST", shop, `{"rules": []}`, "If-None-Match: *", 412, "user shop already exists"},
 		{"POST", shop, `{"rules": []}`, "If-Match: *", 400, "no versions"},
 		{"POST", shop, `{"rules": ["+nothing"]}`, "", 400, "+nothing"},
-		{"POST", shop, `{"role": "admin"}`, "", 400, "send such as"},
+		{"POST", shop, `{"role": "admin"}`, "", 400, "expected JSON such as"},
 		{"POST", shop, ``, "", 400, "it is empty"},
 		{"POST", "/v1/users/a%20b", `{}`, "", 400, "spaces"},
-		{"POST", "/v1/users/declared", `{"rules": ["off"]}`, "", 412, "declared by KVUser web/declared"},
+		{"POST", "/v1/users/declared", `{"rules": ["off"]}`, "", 412, "managed by KVUser web/declared"},
 		{"DELETE", "/v1/users/default", ``, "", 400, "cannot be removed"},
 		{"PUT", shop, ``, "", 405, "DELETE, POST"},
 	} {
@@ -111,7 +111,7 @@ func TestBackupsAreMadeByWhoMay(t *testing.T) {
 		says               string
 	}{
 		{"POST", "", "reader", 403, "bgsave"},
-		{"POST", `{"nam": "x"}`, "admin", 400, "send such as"},
+		{"POST", `{"nam": "x"}`, "admin", 400, "expected JSON such as"},
 		{"POST", `{"name": "x"}`, "admin", 202, `"name":"` + placement.Map.ClusterID + `/x"`},
 		{"POST", "", "admin", 412, "/x is being made\""},
 		{"GET", "", "reader", 200, "/x"},

@@ -71,7 +71,7 @@ func watchRequest(r *http.Request) (*kvv1.WatchRequest, *connect.Error) {
 	query, req := r.URL.Query(), &kvv1.WatchRequest{}
 	switch {
 	case query.Has("key") && query.Has("prefix"), query.Has("after") && query.Has("resume"):
-		return nil, invalid("key and prefix exclude each other, and so do after and resume")
+		return nil, invalid("key and prefix are mutually exclusive, as are after and resume")
 	case query.Has("key"):
 		req.Target = &kvv1.WatchRequest_Key{Key: []byte(query.Get("key"))}
 	case query.Has("prefix"):
@@ -81,13 +81,13 @@ func watchRequest(r *http.Request) (*kvv1.WatchRequest, *connect.Error) {
 	case query.Has("after"):
 		version, err := strconv.ParseUint(query.Get("after"), 10, 64)
 		if err != nil {
-			return nil, invalid("after is %q: give a version", query.Get("after"))
+			return nil, invalid("after is %q: use a version number", query.Get("after"))
 		}
 		req.Start = &kvv1.WatchRequest_AfterVersion{AfterVersion: version}
 	case query.Has("resume"):
 		token, err := base64.RawURLEncoding.DecodeString(query.Get("resume"))
 		if err != nil {
-			return nil, invalid("resume is %q: use what a line of a watch says", query.Get("resume"))
+			return nil, invalid("resume is %q: use the token from a line of the watch response", query.Get("resume"))
 		}
 		req.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: token}
 	}

@@ -79,7 +79,7 @@ func writeWritten(w http.ResponseWriter, status int, answer written) {
 func (h *rest) delete(w http.ResponseWriter, r *http.Request, key []byte) {
 	when, err := conditions(r)
 	if err == nil && when.absent {
-		err = invalid("If-None-Match: * makes no sense for a deletion")
+		err = invalid("DELETE does not support If-None-Match: *")
 	}
 	if err != nil {
 		writeError(w, err)
@@ -106,12 +106,12 @@ func (h *rest) delete(w http.ResponseWriter, r *http.Request, key []byte) {
 func (h *rest) add(w http.ResponseWriter, r *http.Request, key []byte) {
 	delta, err := strconv.ParseInt(r.URL.Query().Get("add"), 10, 64)
 	if err != nil {
-		writeError(w, invalid("POST needs ?add= with a 64-bit integer, not %q; or ?ttl=", r.URL.Query().Get("add")))
+		writeError(w, invalid("POST requires ?ttl=, or ?add= with a 64-bit integer (got %q)", r.URL.Query().Get("add")))
 		return
 	}
 	when, rerr := conditions(r)
 	if rerr == nil && when.any() {
-		rerr = invalid("POST knows no If-Match and no If-None-Match: read the key, and PUT the sum under its version")
+		rerr = invalid("POST does not support If-Match or If-None-Match: read the key, then PUT the sum with its version in If-Match")
 	}
 	if rerr != nil {
 		writeError(w, rerr)

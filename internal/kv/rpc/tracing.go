@@ -67,10 +67,10 @@ func (s *service) traceCommand(ctx context.Context, c *command.Call) trace.Span 
 	c.Trail = func(partition uint32, leader string) {
 		about := attribute.Int("ringkv.partition", int(partition))
 		if leader == "" {
-			span.AddEvent("waits for a leader", trace.WithAttributes(about))
+			span.AddEvent("waiting for a leader", trace.WithAttributes(about))
 			return
 		}
-		span.AddEvent("goes to the leader", trace.WithAttributes(about, attribute.String("ringkv.node", s.nameOf(cluster.NodeID(leader)))))
+		span.AddEvent("sent to the leader", trace.WithAttributes(about, attribute.String("ringkv.node", s.nameOf(cluster.NodeID(leader)))))
 	}
 	return span
 }

@@ -404,15 +404,15 @@ func TestBadWatchesAreToldWhatIsWrong(t *testing.T) {
 	s, ctx := startCluster(t, 1, 2, 1)[0], context.Background()
 	token := s.watch(watchPrefix("")).token
 	for want, r := range map[string]*kvv1.WatchRequest{
-		"no target":     {},
-		"after_version": with(watchPrefix("p"), func(r *kvv1.WatchRequest) { r.Start = &kvv1.WatchRequest_AfterVersion{AfterVersion: 1} }),
-		"is none that":  with(watchKey("k"), func(r *kvv1.WatchRequest) { r.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: []byte("x")} }),
-		"another key":   with(watchKey("k"), func(r *kvv1.WatchRequest) { r.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: token} }),
-		"heartbeat is":  with(watchKey("k"), func(r *kvv1.WatchRequest) { r.Heartbeat = durationpb.New(time.Millisecond) }),
+		"no target":            {},
+		"after_version":        with(watchPrefix("p"), func(r *kvv1.WatchRequest) { r.Start = &kvv1.WatchRequest_AfterVersion{AfterVersion: 1} }),
+		"invalid resume_token": with(watchKey("k"), func(r *kvv1.WatchRequest) { r.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: []byte("x")} }),
+		"another key":          with(watchKey("k"), func(r *kvv1.WatchRequest) { r.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: token} }),
+		"heartbeat is":         with(watchKey("k"), func(r *kvv1.WatchRequest) { r.Heartbeat = durationpb.New(time.Millisecond) }),
 		"another cluster": with(watchKey("k"), func(r *kvv1.WatchRequest) {
 			r.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: append([]byte{positionFormat}, make([]byte, 8)...)}
 		}),
-		"no revision 99": with(watchKey("k"), func(r *kvv1.WatchRequest) { r.Start = &kvv1.WatchRequest_AfterVersion{AfterVersion: 99} }),
+		"has not reached revision 99": with(watchKey("k"), func(r *kvv1.WatchRequest) { r.Start = &kvv1.WatchRequest_AfterVersion{AfterVersion: 99} }),
 	} {
 		stream, err := s.kv.Watch(ctx, r)
 		require.NoError(t, err)
