@@ -14,8 +14,8 @@ import (
 
 var (
 	link = regexp.MustCompile(`\]\(([^)\s]+)\)`)
-	// published is where messages of the programs point to.
-	published = regexp.MustCompile(`https://github\.com/ringkv/ringkv/blob/main/([\w./-]+\.md)(#[\w-]+)?`)
+	// published matches links to the manual in messages. git grep uses it too, so it must be a valid POSIX expression.
+	published = regexp.MustCompile(`https://github\.com/ringkv/ringkv/blob/main/([[:alnum:]_./-]+\.md)(#[[:alnum:]_-]+)?`)
 	notInSlug = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
 
@@ -35,9 +35,7 @@ func TestLinksLeadSomewhere(t *testing.T) {
 
 func TestLinksInMessagesLeadSomewhere(t *testing.T) {
 	found, err := exec.Command("git", "-C", root, "grep", "--untracked", "-hoE", published.String(), "--", "*.go", "*.yaml", "*.txt", "*.tpl").Output()
-	if len(found) == 0 {
-		require.Error(t, err, "git grep says by its status that there are none")
-	}
+	require.NoError(t, err, "git grep fails if it finds no link")
 	for _, m := range published.FindAllStringSubmatch(string(found), -1) {
 		requireTarget(t, "a message", m[1], strings.TrimPrefix(m[2], "#"))
 	}
