@@ -168,6 +168,8 @@ const (
 	Inner
 	// Errand commands of nodes go ahead of writes that wait: these may wait for them.
 	Errand
+	// LegacyDenyOOM commands had DenyOOM before batch format 5. Scripts in log entries of those formats must replay with it.
+	LegacyDenyOOM
 )
 
 var flagNames = []struct {

@@ -231,7 +231,7 @@ const (
 func expiring(name, time string, run runner, summary string) *command.Spec {
 	return &command.Spec{
 		Name: name, Syntax: "key " + time + " [NX | XX | GT | LT] " + fields, Arity: -6, Format: format,
-		Flags: writing, Scope: command.Key,
+		Flags: changing | command.LegacyDenyOOM, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run:      run,
 		Group:    "hash", Since: "7.4.0", Complexity: "O(N) for N fields",

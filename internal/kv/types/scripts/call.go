@@ -160,7 +160,7 @@ func mayBlock(args [][]byte) bool {
 // refuse returns the error reply if a command cannot be executed here and now.
 func (x *run) refuse(spec *command.Spec, args [][]byte) string {
 	c := x.c
-	if spec.Flags&command.DenyOOM != 0 {
+	if spec.Flags&command.DenyOOM != 0 || spec.Flags&command.LegacyDenyOOM != 0 && x.dialect == lua.Legacy {
 		if len(x.refusal) > 0 && !x.wrote {
 			return string(x.refusal)
 		}

@@ -81,3 +81,20 @@ func TestAReadOnlyScriptIsDeferredWhileItsMemoryIsTaken(t *testing.T) {
 	require.False(t, deferred)
 	require.Equal(t, ":6291456", string(reply))
 }
+
+func TestFieldsCanBeGivenAnExpiryOnAFullNode(t *testing.T) {
+	ctx := &command.Context{Store: store.New(1), Partitions: 1}
+	apply := func(c *command.Call) string {
+		require.NoError(t, catalog.Commands.Apply(ctx, c.Args, &c.Out))
+		return string(c.Out.Buf)
+	}
+	require.Equal(t, ":1\r\n", apply(limited(5, "EVAL", "return redis.call('HSET', 'h', 'f', 'v')", "0")))
+	for _, name := range []string{"hexpire", "hpexpire", "hexpireat", "hpexpireat"} {
+		require.Zero(t, catalog.Commands.Lookup([]byte(name)).Flags&command.DenyOOM, name)
+		for format, want := range map[int]string{4: "^-OOM", 5: "^:1"} {
+			c := limited(format, "EVAL", "return redis.call(ARGV[1], 'h', 1000, 'FIELDS', 1, 'f')[1]", "0", name)
+			c.Args = c.Spec.WhenFull(c.Args, command.ErrOOM)
+			require.Regexp(t, want, apply(c), "%s in format %d", name, format)
+		}
+	}
+}
