@@ -63,7 +63,9 @@ func (l *Ledger) projectNode(now int64, n *node, leaders map[uint32]leader) {
 			p.inFlight += l.held[r.Partition]
 		}
 		if lead, ok := leaders[r.Partition]; ok && r.Member {
-			r.Live, r.Data = liveAt(&r, lead.Data), lead.Data
+			if r.Splits == lead.Splits { // otherwise only one of them still includes the other half
+				r.Live, r.Data, r.Estimated = liveAt(&r, lead.Data), lead.Data, r.Estimated || lead.Estimated
+			}
 			p.due = min(p.due, lead.Due)
 			if now-lead.node.heardAt < reportFresh {
 				p.inFlight += lead.Reserved
@@ -74,6 +76,9 @@ func (l *Ledger) projectNode(now int64, n *node, leaders map[uint32]leader) {
 			if !slices.Contains(seen, lead.node) {
 				seen = append(seen, lead.node)
 			}
+		}
+		if r.Estimated {
+			p.due = 0 // a write waits for the exact size before it is refused
 		}
 		p.memory, p.data, p.largest = p.memory+r.Live, p.data+r.Data, max(p.largest, r.Data)
 	}

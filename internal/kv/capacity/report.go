@@ -24,11 +24,18 @@ type Replica struct {
 	Reserved int64
 	// Due is the earliest time, in milliseconds since the Unix epoch, at which the replica may shrink without a write.
 	Due int64
+	// Splits is how often the replica has been split. The sizes of two replicas are comparable only if it is the same.
+	Splits int
+	// Estimated is set shortly after a split, while Data and Live may be too high.
+	Estimated bool
 }
 
 // The encoding is the magic, the length of the name, the name, and varints: memory limit, disk flags, data limit, log
 // room, number of replicas, and six for each replica. Later versions may append fields.
 const reportMagic = "RKVROOM1"
+
+// The flags of a replica are Member, Leader and Estimated, from the lowest bit up, and then Splits.
+const estimatedBit, splitsShift = 1 << 2, 3
 
 // maxFigure bounds sizes in a report, so that sums cannot overflow.
 const maxFigure = 1 << 50
@@ -43,7 +50,11 @@ func (r *Report) Encode() []byte {
 	}
 	put(r.MemoryLimit, flags(r.Disk.Known, r.Disk.Tight), r.Disk.DataLimit, r.Disk.LogRoom, int64(len(r.Replicas)))
 	for _, p := range r.Replicas {
-		put(int64(p.Partition), flags(p.Member, p.Leader), p.Data, p.Live, p.Reserved, p.Due)
+		bits := flags(p.Member, p.Leader) | int64(p.Splits)<<splitsShift
+		if p.Estimated {
+			bits |= estimatedBit
+		}
+		put(int64(p.Partition), bits, p.Data, p.Live, p.Reserved, p.Due)
 	}
 	return b
 }
@@ -79,6 +90,7 @@ func Decode(b []byte) (r Report, ok bool) {
 		partition, bits := uint32(next()), next()
 		r.Replicas = append(r.Replicas, Replica{
 			Partition: partition, Member: bits&1 != 0, Leader: bits&2 != 0, Data: size(), Live: size(), Reserved: size(), Due: next(),
+			Splits: int(bits >> splitsShift), Estimated: bits&estimatedBit != 0,
 		})
 	}
 	return r, ok

@@ -124,6 +124,7 @@ func (r *Replica) account() {
 	size := capacity.Replica{
 		Partition: r.partition, Data: u.Data, Live: u.Live, Leader: r.leading && r.appliedTerm == r.raftTerm,
 		Member: r.state == cluster.ReplicaRunning || r.state == cluster.ReplicaEmpty,
+		Splits: r.shape.Splits, Estimated: u.Estimated,
 	}
 	open := m.reserved[:0]
 	for _, x := range m.reserved {

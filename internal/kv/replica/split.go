@@ -131,6 +131,7 @@ func (r *Replica) split(s *command.SplitOff, leader, index uint64) {
 	r.SetPartitions(max(r.count.Load(), s.Into+1))
 	r.logger.Info("partition split", "index", index, "into", s.Into, "slots", upper)
 	r.statusOld = true
+	r.account() // before the new replica is counted, or its half would count twice
 	if !contains(r.config.Voters, r.id) {
 		return
 	}

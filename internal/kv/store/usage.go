@@ -11,6 +11,8 @@ type Usage struct {
 	// Due is a lower bound, in milliseconds since the Unix epoch, of when Live next shrinks without a write: something
 	// expires, or a deleted collection is freed. It is math.MaxInt64 for never. Only calls of Expired raise the bound.
 	Due int64
+	// Estimated is set after a split, while Data and Live are only this store's presumed share of what both halves hold.
+	Estimated bool
 	// Frozen is set while a snapshot is open. Until it is released, most garbage cannot be freed.
 	Frozen bool
 	// Compactable is set while Compact has work to do.
@@ -25,11 +27,15 @@ func (s *Store) Usage() Usage {
 		Data:        s.Bytes() + 8*int64(s.Len()) + s.annex.bytes,
 		Garbage:     s.arena.used - s.arena.live + s.pinned + s.index.copied,
 		Due:         s.expiry.soonest,
+		Estimated:   s.apart.keys > 0 || s.apart.bytes > 0,
 		Frozen:      s.index.shared > 0,
 		Compactable: s.compact.victim != 0 || s.hasGarbage(),
 		Divisor:     s.divisor,
 	}
 	u.Live = max(0, s.MemoryBytes()-u.Garbage)
+	if s.apart.keys > 0 { // both halves of a split have the whole index until they are pruned
+		u.Live = max(0, u.Live-int64(float64(s.index.bytes())*float64(s.apart.keys)/float64(s.index.count)))
+	}
 	if s.HasDoomed() {
 		u.Due = 0
 	}
