@@ -1,6 +1,11 @@
 package lists
 
-import "github.com/ringkv/ringkv/internal/kv/command"
+import (
+	"slices"
+	"strconv"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
+)
 
 // words are the commands for an end of a list, and its index.
 var words = map[End]struct{ pop, push, index string }{
@@ -46,3 +51,29 @@ func lMoveApart(args [][]byte) *command.Steps {
 }
 
 func rPopLPushApart(args [][]byte) *command.Steps { return moveApart(args[1], args[2], Right, Left) }
+
+// lMPopApart is LMPOP for lists in different partitions. It reads only the elements that it may pop.
+func lMPopApart(args [][]byte) *command.Steps {
+	var refusal command.Reply
+	keys, from, count, ok := PopManyArgs(args[1:], &refusal)
+	if !ok {
+		return command.Refused(refusal.Buf)
+	}
+	first, last := 0, count-1
+	if from == Right {
+		first, last = -count, -1
+	}
+	peek := func(key []byte) [][]byte {
+		return [][]byte{[]byte("LRANGE"), key, []byte(strconv.Itoa(first)), []byte(strconv.Itoa(last))}
+	}
+	return command.PopFromFirst(keys, peek, words[from].pop, func(elements [][]byte, r *command.Reply) int {
+		if from == Right {
+			slices.Reverse(elements)
+		}
+		r.Array(len(elements))
+		for _, e := range elements {
+			r.Raw(e)
+		}
+		return len(elements)
+	})
+}
