@@ -12,6 +12,13 @@ import (
 // maxSorted is how many elements are sorted: nobody can change the partition meanwhile.
 const maxSorted = 1 << 20
 
+const (
+	// sliceBytes and entryBytes are the sizes of a slice header and of an entry.
+	sliceBytes, entryBytes = 24, 64
+	// freeWork is the working memory up to which a sort is not charged to the memory budget.
+	freeWork = 64 << 10
+)
+
 // entry is an element with what it is sorted by.
 type entry struct {
 	element []byte
@@ -31,15 +38,27 @@ func (o *options) choose(c *command.Context, s *source, r *command.Reply) (eleme
 	if c.TakesLong(seen) {
 		return nil, false
 	}
-	if o.asIs {
-		return s.take(from, to, o.desc), true
-	}
-	if s.length > maxSorted {
+	if !o.asIs && s.length > maxSorted {
 		r.Error("ERR SORT takes up to " + strconv.Itoa(maxSorted) + " elements: with BY nosort and LIMIT you get some of them as they are")
 		return nil, false
 	}
+	work := int64(seen) * sliceBytes
+	if !o.asIs {
+		work += int64(seen) * entryBytes
+	}
+	if work > freeWork {
+		if !r.ReserveWork(work, work) {
+			r.Error("OOM not enough memory to sort " + strconv.Itoa(seen) + " elements: try again later")
+			return nil, false
+		}
+		defer r.ReleaseWork()
+	}
+	if o.asIs {
+		return s.take(from, to, o.desc), true
+	}
+	elements = s.take(0, s.length, false)
 	entries := make([]entry, 0, s.length)
-	for _, element := range s.take(0, s.length, false) {
+	for _, element := range elements {
 		e := entry{element: element, text: element, found: true}
 		if o.by != nil {
 			e.text, e.found = o.by.find(c, element)
@@ -53,6 +72,7 @@ func (o *options) choose(c *command.Context, s *source, r *command.Reply) (eleme
 		entries = append(entries, e)
 	}
 	slices.SortStableFunc(entries, o.compare)
+	elements = elements[:0]
 	for _, e := range entries[from:to] {
 		elements = append(elements, e.element)
 	}
