@@ -202,7 +202,7 @@ func (a *Allowance) refusal(need int64) string {
 		" MiB: read less data per command, or send reads separately from writes"
 }
 
-// ReserveWork reserves more memory for a script that is building the reply, which may need so much at most. It returns false
+// ReserveWork reserves more memory for a script or SORT that is building the reply, which may need so much at most. It returns false
 // if the call has to be deferred; that never happens to a write. ReleaseWork releases it.
 func (r *Reply) ReserveWork(more, most int64) bool {
 	a := r.allowance
@@ -257,7 +257,7 @@ func (c *Call) Receive(partition uint32, reply []byte) {
 	a, size := c.Out.allowance, int64(len(reply))
 	switch {
 	case a == nil || len(reply) <= max(freeReply, cap(c.Out.Buf)):
-	case a.take(size*int64(a.copies), !a.repeatable && size <= smallReply):
+	case a.take(size*int64(a.copies), !a.repeatable && (size <= smallReply || c.overdraws())):
 		a.note(partition, size, false)
 	case a.repeatable:
 		c.Defer(partition, size)
@@ -267,6 +267,19 @@ func (c *Call) Receive(partition uint32, reply []byte) {
 		a.take(int64(len(reply))*int64(a.copies), true)
 	}
 	c.Out.Take(reply)
+}
+
+// overdraws reports whether the call is a lock with Lock.Overdraws.
+func (c *Call) overdraws() bool { return c.Spec.Step == StepLock && hasLockFlag(c.Args, lockOverdraws) }
+
+// Adopt completes the call with the reply to another call that was made on its behalf. The reply is charged even if that
+// overdraws the budget. It may keep the slice.
+func (c *Call) Adopt(reply []byte) {
+	if a := c.Out.allowance; a != nil && len(reply) > freeReply {
+		a.take(int64(len(reply)), true)
+	}
+	c.Out.Take(reply)
+	c.Finish()
 }
 
 // withoutLongReads returns the reply to a call that cannot be repeated, with errors in place of the long replies to reads.

@@ -27,7 +27,9 @@ var packSpec = &Spec{
 			r.Error(errGathered)
 			return
 		}
-		r.Bulk(c.Store.Pack(live))
+		if !r.skipsUnread(bytes) {
+			r.Bulk(c.Store.Pack(live))
+		}
 	},
 }
 

@@ -1,6 +1,10 @@
 package command
 
-import "github.com/ringkv/ringkv/internal/kv/store"
+import (
+	"bytes"
+
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
 
 // Growth returns about how many bytes the part of a place adds beyond what the client has sent. It is called after Act,
 // with the place's store locked for reading. A store that lacks the keys gives an estimate for new keys.
@@ -27,8 +31,24 @@ func (p *Plan) measure(gathered *store.Store, sign int64) {
 	for _, at := range p.Places {
 		for _, key := range at.keys {
 			if it, ok := gathered.Get(key); ok {
-				at.grown += sign * gathered.SizeOf(key, it)
+				at.grown += sign * gathered.ExactSizeOf(key, it)
 			}
 		}
 	}
+}
+
+// LacksMemory reports whether a reply that Act needs was left out because it exceeds a node's memory budget. It is called when
+// all places are locked.
+func (p *Plan) LacksMemory() bool {
+	if p.look == nil {
+		return false
+	}
+	for _, s := range p.look.shares {
+		for _, c := range s.calls {
+			if bytes.HasPrefix(c.Out.Buf, []byte("-OOM ")) {
+				return true
+			}
+		}
+	}
+	return false
 }

@@ -34,6 +34,7 @@ type metering struct {
 	dropped   int        // bytes of earlier reads that errors have replaced
 	most      int        // the longest reply, if it is not MaxReplyBytes
 	growth    growth
+	overdraws bool // see Lock.Overdraws
 }
 
 // Unread marks a reply that no client waits for.
@@ -90,6 +91,9 @@ func (r *Reply) hasRoom(n int64, bytes int) bool {
 }
 
 func (r *Reply) growFor(n int64, bytes int) bool {
+	if r.skipped == 0 && len(r.Buf)+bytes+headRoom <= freeReply {
+		return true // the exact size does not matter
+	}
 	var digits [20]byte
 	bytes += len(strconv.AppendInt(digits[:0], n, 10)) + 3
 	return bytes <= cap(r.Buf)-len(r.Buf) || r.grow(bytes)
@@ -108,11 +112,22 @@ func (r *Reply) grow(n int) bool {
 		}
 		return true
 	case r.growth == measured && need > r.doubling():
-	case r.resize(r.nextSize(need), r.growth == always || r.growth == granted || r.growth == ifGiven && need <= smallReply):
+	case r.resize(r.nextSize(need), r.growth == always || r.growth == granted ||
+		r.growth == ifGiven && (need <= smallReply || r.overdraws)):
 		return true
 	}
 	r.skipped += n
 	return false
+}
+
+// skipsUnread counts a string of about n bytes as left out if no client waits for the reply and the string is far too long to
+// be kept. The caller then need not build it.
+func (r *Reply) skipsUnread(n int64) bool {
+	if r.growth != ifGiven || r.most != unreadReply || n < 4*unreadReply {
+		return false
+	}
+	r.skipped += int(n)
+	return true
 }
 
 // nextSize returns the size of a buffer for at least so many bytes. It is a little more than twice the current one, so that values

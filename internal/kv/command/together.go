@@ -120,15 +120,27 @@ type Lock struct {
 	Decider uint32 // the partition that decides
 	// Hurried: who asks does not wait for others.
 	Hurried bool
-	Node    string // that leads the transaction
+	// Overdraws: the replies to the lock's program are built even if they exceed the memory budget. Earlier releases have
+	// no budget and ignore the flag.
+	Overdraws bool
+	Node      string // that leads the transaction
 }
 
 const lockHeader = 13
 
+// The flags of a Lock.
+const (
+	lockHurried = 1 << iota
+	lockOverdraws
+)
+
 func (l *Lock) about() []byte {
 	flags := byte(0)
 	if l.Hurried {
-		flags = 1
+		flags |= lockHurried
+	}
+	if l.Overdraws {
+		flags |= lockOverdraws
 	}
 	return append(append(binary.LittleEndian.AppendUint32(nil, l.Decider), flags), l.Node...)
 }
@@ -139,12 +151,15 @@ func ParseLock(document []byte) (l Lock, ok bool) {
 		return l, false
 	}
 	return Lock{
-		ID: document[:8], Decider: binary.LittleEndian.Uint32(document[8:]), Hurried: document[12]&1 != 0, Node: string(document[lockHeader:]),
+		ID: document[:8], Decider: binary.LittleEndian.Uint32(document[8:]), Node: string(document[lockHeader:]),
+		Hurried: document[12]&lockHurried != 0, Overdraws: document[12]&lockOverdraws != 0,
 	}, true
 }
 
 // IsHurried tells whether a LOCK does not wait for others.
-func IsHurried(args [][]byte) bool { return len(args[2]) > 4 && args[2][4]&1 != 0 }
+func IsHurried(args [][]byte) bool { return hasLockFlag(args, lockHurried) }
+
+func hasLockFlag(args [][]byte, flag byte) bool { return len(args[2]) > 4 && args[2][4]&flag != 0 }
 
 // holds tells whether a transaction has locked a key.
 func holds(st *store.Store, id, key []byte) bool {
@@ -190,7 +205,9 @@ func lock(c *Context, args [][]byte, r *Reply) {
 	for _, key := range keys {
 		c.Store.PutDocument(store.Transactions, lockName(key), document)
 	}
+	r.overdraws = hasLockFlag(args, lockOverdraws)
 	p.run(c, r)
+	r.overdraws = false
 }
 
 // unlock takes the locks of a transaction away.

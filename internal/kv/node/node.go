@@ -113,6 +113,7 @@ type Node struct {
 	sequence   atomic.Uint64 // of calls, as they came in
 	refusals   refusals
 	together   unfinished
+	overdraft  overdraft
 	held       held
 	cuts       cuts
 	archive    archive

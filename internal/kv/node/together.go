@@ -50,6 +50,8 @@ type together struct {
 
 	delay   capacity.Delay    // see withRoom
 	demands []capacity.Demand // reserved in the ledger
+
+	overdraws bool // it holds the node's overdraft
 }
 
 // startTogether starts such a call.
@@ -197,7 +199,7 @@ func (t *together) lacks() bool {
 }
 
 func (t *together) lockOf(at *command.Place, hurried bool) (*command.Spec, [][]byte) {
-	return t.plan.Lock(at, &command.Lock{ID: t.id, Hurried: hurried, Node: string(t.node.id)})
+	return t.plan.Lock(at, &command.Lock{ID: t.id, Hurried: hurried, Overdraws: t.overdraws, Node: string(t.node.id)})
 }
 
 // lockNext locks places in their order, waiting for each. replies are those so far.
@@ -277,7 +279,13 @@ func (t *together) again() {
 }
 
 // act does what is to be done, now that all is locked that has to be.
-func (t *together) act() { t.compute(t.commit) }
+func (t *together) act() {
+	if t.call.Spec.IsWrite() && !t.overdraws && t.plan.LacksMemory() {
+		t.awaitOverdraft()
+		return
+	}
+	t.compute(t.commit)
+}
 
 // commit has the partitions apply what was computed.
 func (t *together) commit(doers []*command.Place) {
@@ -425,6 +433,8 @@ func (t *together) succeed() {
 	}
 	if t.node.PublishAll(t.plan.Messages); !t.answered {
 		t.answered = true
+		t.releaseRoom()
+		t.endOverdraft()
 		t.node.afterDelivery(t.deadline(), func() {
 			t.call.Complete(reply)
 			t.done()
@@ -437,6 +447,7 @@ func (t *together) answer(reply []byte) {
 	if !t.answered {
 		t.answered = true
 		t.releaseRoom()
+		t.endOverdraft()
 		t.call.Out.Take(reply)
 		t.call.Finish()
 		t.done()

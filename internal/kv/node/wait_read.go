@@ -72,17 +72,20 @@ func (w *readWait) look() {
 
 // ask sends a question on its way, and calls then with the reply.
 func (w *readWait) ask(spec *command.Spec, args [][]byte, then func(*command.Reply)) {
-	c := command.NewCall(spec, args, w.proto)
-	c.Cluster, c.Audience = w.cluster, w.audience
-	c.OnComplete = func(c *command.Call) { then(&c.Out) }
-	wait := time.Duration(0)
-	if spec.Wait != nil {
-		wait = spec.Wait(args)
+	cluster := w.cluster
+	r := &chargedRead{node: w.node, then: then, isAbandoned: w.isOver}
+	r.newCall = func() *command.Call {
+		c := command.NewCall(spec, args, w.proto)
+		c.Cluster, c.Audience = cluster, w.audience
+		return c
 	}
-	now := w.node.clock.Monotonic()
-	b := batch{node: w.node, now: now, coming: 1}
-	w.node.start(w.node.view.Load(), &b, c, after(now, wait+w.node.callTimeout))
-	b.send()
+	r.start()
+}
+
+func (w *readWait) isOver() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.over
 }
 
 // follow asks the leaders for what comes: one for all keys if they lie in its partition, else for each key.
@@ -145,5 +148,5 @@ func (w *readWait) finish(reply []byte) {
 		reply = nothing.Buf
 	}
 	w.call.Client.Block(nil)
-	w.call.Complete(reply)
+	w.call.Adopt(reply)
 }

@@ -184,5 +184,5 @@ func (s *wideWait) finishEmpty() {
 
 func (s *wideWait) finish(reply []byte) {
 	s.call.Client.Block(nil)
-	s.call.Complete(reply)
+	s.call.Adopt(reply)
 }

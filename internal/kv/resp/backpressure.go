@@ -56,12 +56,9 @@ func isRepeatable(call *command.Call) bool {
 
 // charge has the replies of the group's calls charged to the connection. A read that a write follows cannot be deferred.
 func (c *conn) charge() {
-	if c.awaited.Load() != nil {
-		return // a blocking command is answered by a call of the node's own
-	}
 	calls, p := c.group.remote, &c.backpressure
 	p.limitTo(len(calls))
-	repeatable := true
+	repeatable := c.awaited.Load() == nil // repeating XREAD BLOCK would move its $; the node repeats its reads instead
 	for i := len(calls) - 1; i >= 0; i-- {
 		repeatable = repeatable && isRepeatable(calls[i])
 		calls[i].Charge(&p.account, repeatable)

@@ -169,10 +169,8 @@ func tail(c *command.Context, args [][]byte, r *command.Reply) {
 		}
 		keys, after = append(keys, args[i]), append(after, id)
 	}
-	found := command.Reply{Proto: r.Proto}
-	if readAfter(c, keys, after, int(count), &found); found.IsNull() {
+	if readAfter(c, keys, after, int(count), r); r.IsNull() {
+		r.Reset()
 		r.Int(int64(c.Store.Revision()))
-		return
 	}
-	r.Buf = append(r.Buf, found.Buf...)
 }

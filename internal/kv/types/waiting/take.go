@@ -42,7 +42,7 @@ func first(pop string) run {
 			}
 			r.Array(int(n) + 1)
 			r.Key(key)
-			r.Buf = append(r.Buf, elements...)
+			r.Raw(elements)
 			return
 		}
 		r.NullArray()

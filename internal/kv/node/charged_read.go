@@ -1,0 +1,82 @@
+package node
+
+import (
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/budget"
+	"github.com/ringkv/ringkv/internal/kv/command"
+)
+
+const (
+	// repeatSlack is reserved on top of a measured reply, which may have grown a little.
+	repeatSlack = 1 << 10
+	// repeatPause is the pause before a read is repeated for which its leader had no memory.
+	repeatPause = 100 * time.Millisecond
+)
+
+// chargedRead is a read that the node makes for a blocked client. Its reply is charged to the budget: if it does not fit, the
+// read waits for memory and is repeated. It has its own account because it can outlive the client's command.
+type chargedRead struct {
+	node        *Node
+	newCall     func() *command.Call
+	isAbandoned func() bool          // the client needs no reply any more
+	then        func(*command.Reply) // the reply stays charged until it returns
+
+	account command.Account
+	giveUp  int64 // monotonic; 0 until the read is first deferred
+}
+
+func (r *chargedRead) start() {
+	r.account.Init(r.node.budget, budget.Replies)
+	r.account.Window = budget.Unlimited
+	r.send()
+}
+
+func (r *chargedRead) send() {
+	n, c := r.node, r.newCall()
+	c.Charge(&r.account, true)
+	c.OnComplete = r.answered
+	wait := time.Duration(0)
+	if c.Spec.Wait != nil {
+		wait = c.Spec.Wait(c.Args)
+	}
+	now := n.clock.Monotonic()
+	b := batch{node: n, now: now, coming: 1}
+	n.start(n.view.Load(), &b, c, after(now, wait+n.callTimeout))
+	b.send()
+}
+
+func (r *chargedRead) answered(c *command.Call) {
+	size, need, deferred := c.Deferred()
+	if !deferred || size > command.MaxReplyBytes || r.isAbandoned() {
+		r.finish(&c.Out)
+		return
+	}
+	now, pause := r.node.clock.Monotonic(), repeatPause
+	if r.giveUp == 0 {
+		r.giveUp, pause = now+budget.MaxWait.Nanoseconds(), 0
+	} else if now > r.giveUp {
+		r.refuse(r.node.budget.Refuse(need))
+		return
+	}
+	r.account.Settle()
+	r.account.Wait(need+repeatSlack, func(err error) {
+		if err != nil {
+			r.refuse(err)
+			return
+		}
+		r.account.Prepay()
+		r.node.afterFunc(pause, r.send)
+	})
+}
+
+func (r *chargedRead) refuse(why error) {
+	var reply command.Reply
+	reply.Error("OOM " + why.Error())
+	r.finish(&reply)
+}
+
+func (r *chargedRead) finish(reply *command.Reply) {
+	r.then(reply)
+	r.account.Close()
+}
