@@ -9,43 +9,43 @@ const (
 // operatorMutants each take out one look of the operator at certificates and passwords.
 var operatorMutants = []mutant{
 	{
-		name: "sign too early", breaks: "a new authority signs when all nodes trust it",
+		name: "sign with a new CA too early", breaks: "a new CA signs certificates only when all nodes trust it",
 		file: "internal/controller/authority.go", in: "func (s *signer) forNodes(",
 		old: "!ours && s.now.Before(i.Expires()) && !all.trust(s.print)", new: "false",
 		killers: []killer{{controllerTests, "TestANewAuthority"}},
 	},
 	{
-		name: "forget an authority too early", breaks: "an old authority is trusted until no node shows its certificate",
+		name: "drop an old CA too early", breaks: "an old CA is trusted until no node uses a certificate from it",
 		file: "internal/controller/authority.go", in: "func (s *signer) forNodes(",
 		old: " && all.show(i)", new: "",
 		killers: []killer{{controllerTests, "TestANewAuthority"}},
 	},
 	{
-		name: "take any password", breaks: "passwords that can be guessed from their hash are refused",
+		name: "accept a weak password", breaks: "passwords that can be guessed from their hash are rejected",
 		file: "internal/controller/credentials.go", in: "func hashes(",
 		old: "n < leastPassword", new: "n < 0",
 		killers: []killer{{controllerTests, "TestPasswordsBecome"}},
 	},
 	{
-		name: "talk without TLS where there was some", breaks: "the operator talks to nodes of the cluster only",
+		name: "fall back from TLS to plain text", breaks: "the operator connects only to authenticated nodes of the cluster",
 		file: "cmd/manager/dial.go", in: "func (d *dialer) dial(",
 		old: "return l.plain", new: "return true",
 		killers: []killer{{managerTests, "TestTheOperatorTalks"}},
 	},
 	{
-		name: "restart for new volumes", breaks: "pods are replaced only for what matters to them",
+		name: "restart pods for a volume change", breaks: "pods are replaced only for changes that affect them",
 		file: "internal/controller/objects/guard.go", in: "func Current(",
 		old: `wanted[annotationTemplate] == pod.Annotations[annotationTemplate]`, new: "false",
 		killers: []killer{{objectsTests, "TestOnlyWhatMatters"}},
 	},
 	{
-		name: "forget what nobody looked for", breaks: "a KVBackup goes only when its backup is known to be gone",
+		name: "delete an unchecked KVBackup", breaks: "a KVBackup is removed only when its backup is known to be gone",
 		file: "internal/controller/kvbackup_controller.go", in: "func decideBackup(",
 		old: "had && f.status.Looked == 0", new: "false",
 		killers: []killer{{controllerTests, "TestEveryKVBackup"}},
 	},
 	{
-		name: "delete another cluster's backup", breaks: "a KVBackup deletes no backup but its own",
+		name: "delete another cluster's backup", breaks: "a KVBackup deletes only its own backup",
 		file: "internal/controller/kvbackup_controller.go", in: "func decideBackup(",
 		old: "f.kvc == nil || f.elsewhere(b)", new: "f.kvc == nil",
 		killers: []killer{{controllerTests, "TestEveryKVBackup"}},

@@ -6,13 +6,13 @@ var splitting = []killer{{nodeTests, "TestAPartitionSplits"}, {simTests, "TestPa
 // splitMutants break how partitions are split.
 var splitMutants = []mutant{
 	{
-		name: "execute what has moved", breaks: "a command is executed where its keys are",
+		name: "execute in the parent after a split", breaks: "a command is executed in the partition that has its keys",
 		file: "internal/kv/command/split.go", in: "func (c *Call) IsAstray(",
 		old: "return c.Splits != splits", new: "return false",
 		killers: splitting,
 	},
 	{
-		name: "forget what a new partition began with", breaks: "a partition keeps its log as long as one that was split from it needs that",
+		name: "truncate a log that a child needs", breaks: "a partition retains its log as long as a child partition needs it",
 		file: "internal/kv/replica/snapshot.go", in: "func (r *Replica) maybeCompact(",
 		old: "len(r.owing) > 0 || ", new: "",
 		killers: splitting,

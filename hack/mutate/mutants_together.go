@@ -10,22 +10,22 @@ var (
 // togetherMutants break transactions over several partitions.
 var togetherMutants = []mutant{
 	{
-		name: "decide what was given up", breaks: "a transaction whose locks were taken back never happens, in no partition",
+		name: "commit an aborted transaction", breaks: "an aborted transaction takes effect in no partition",
 		file: steps, in: "func decide(", old: "case c.Store.Document(store.Decisions, string(id)) != nil:", new: "case false:",
 		killers: []killer{stepTests},
 	},
 	{
-		name: "finish twice", breaks: "each partition does its part of a transaction once",
+		name: "finish a transaction twice", breaks: "each participant executes its part of a transaction once",
 		file: steps, in: "func finish(", old: "!holds(c.Store, id, keys[0])", new: "false",
 		killers: []killer{stepTests},
 	},
 	{
-		name: "read what is locked", breaks: "nobody sees half of a transaction over several partitions",
+		name: "read a locked key", breaks: "no client sees part of a cross-partition transaction",
 		file: "internal/kv/command/context.go", in: "func (c *Call) readLocked(", old: "c.meetsLock(st, partition)", new: "c.meetsLock(st, partition) && false",
 		killers: []killer{ofOneMoment},
 	},
 	{
-		name: "write what is locked", breaks: "what a transaction over several partitions has seen stays until it is over",
+		name: "write a locked key", breaks: "keys that a cross-partition transaction has read do not change until it ends",
 		file: "internal/kv/replica/parked.go", in: "func (r *Replica) meetsLock(", old: "return waits || comes || p.all || command.IsLocked(st, key, own)", new: "return (waits || comes || p.all || command.IsLocked(st, key, own)) && own != nil",
 		killers: []killer{ofOneMoment},
 	},
@@ -35,7 +35,7 @@ var togetherMutants = []mutant{
 		killers: []killer{{nodeTests, "TestUndeclaredKeys"}},
 	},
 	{
-		name: "read an undeclared key that is locked", breaks: "a read-only script never sees half of a cross-partition transaction",
+		name: "read an undeclared key that is locked", breaks: "a read-only script never sees part of a cross-partition transaction",
 		file: "internal/kv/command/context.go", in: "func (c *Context) Reaches(", old: "c.checkLocks && ", new: "false && ",
 		killers: []killer{{nodeTests, "TestUndeclaredKeys"}},
 	},
@@ -45,12 +45,12 @@ var togetherMutants = []mutant{
 		killers: []killer{{nodeTests, "TestPipelinedWrites"}},
 	},
 	{
-		name: "exchange databases while others look", breaks: "nobody sees half of two databases that SWAPDB exchanges",
+		name: "swap databases without locking", breaks: "no client sees a partial SWAPDB",
 		file: "internal/kv/command/everything.go", in: "func lockOn(", old: "return st.Document(store.Transactions, everythingLock)", new: "return nil",
 		killers: []killer{{nodeTests, "TestNobodySeesHalfOfTwoDatabases"}},
 	},
 	{
-		name: "freeze in the middle of a transaction", breaks: "a backup has a transaction over several partitions as a whole or not at all",
+		name: "freeze in the middle of a transaction", breaks: "a backup contains all or none of a cross-partition transaction",
 		file: "internal/kv/replica/hold.go", in: "func (r *Replica) freeze(", old: " || r.hasLocks()", new: "",
 		killers: []killer{ofOneMoment},
 	},

@@ -15,7 +15,7 @@ const (
 // table is the mutants in Markdown.
 func table(mutants []mutant) string {
 	var b strings.Builder
-	fmt.Fprintln(&b, "| mutant | what it breaks | tests that notice |\n|---|---|---|")
+	fmt.Fprintln(&b, "| Mutant | Violated invariant | Detected by |\n|---|---|---|")
 	for _, m := range mutants {
 		var killers []string
 		for _, k := range m.killers {
