@@ -10,7 +10,8 @@ TIME         ?= 10m
 ROUNDS       ?= 3
 RUN          ?=
 VERSION      ?=
-VALKEY       ?=
+REDIS        ?= $$(hack/redis-servers | grep /redis-server$$)
+VALKEY       ?= $$(hack/redis-servers | grep /valkey-server$$)
 KEY          ?=
 DB           ?= https://vuln.go.dev
 
@@ -102,11 +103,12 @@ bench: ## Run the benchmarks; BENCH=pattern selects benchmarks
 bench-compare: ## Compare the benchmarks with those of an earlier commit; BASE=commit (default: the one before the last change)
 	BENCH='$(BENCH)' hack/bench-compare $(BASE)
 
-bench-peers: build ## Measure beside Redis and etcd, into docs/performance.md; ONLY=group,... ROUNDS=n TIME=2s VALKEY=program (25 minutes; needs redis-server)
+bench-peers: build ## Compare with Redis, Valkey and etcd, and update docs/performance.md; ONLY=group,... ROUNDS=n TIME=2s (about 25 minutes; needs redis-benchmark and micromamba)
 	@mkdir -p build/bench
 	go -C test/bench/etcd build -o '$(CURDIR)/build/bench/etcd-load' .
 	go build -o build/bench/bench ./test/bench
-	@etcd=$$(hack/tool etcd) && build/bench/bench -etcd "$$etcd" -etcd-load build/bench/etcd-load -valkey '$(VALKEY)' -only '$(ONLY)' -rounds '$(ROUNDS)' \
+	@etcd=$$(hack/tool etcd) && redis=$(REDIS) && valkey=$(VALKEY) && \
+	build/bench/bench -etcd "$$etcd" -etcd-load build/bench/etcd-load -redis "$$redis" -valkey "$$valkey" -only '$(ONLY)' -rounds '$(ROUNDS)' \
 	  $(if $(filter command environment,$(origin TIME)),-time '$(TIME)') $(BENCH_ARGS)
 
 ##@ When the code changes

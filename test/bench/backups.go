@@ -22,15 +22,15 @@ const (
 	backupTime    = 8 * time.Second
 
 	withoutBackup = "no backup"
-	perMinute     = "GB a minute"
+	perMinute     = "GB/min"
 )
 
 // The works of the group.
 const (
-	backupRate  = "backup of three nodes, beside clients"
-	restoreRate = "restore into three new nodes, from their start until all serve"
-	besideP99   = "p99 of clients beside a backup"
-	besideWorst = "longest write beside a backup"
+	backupRate  = "Backup of three nodes under load"
+	restoreRate = "Restore into three new nodes, from startup until ready"
+	besideP99   = "p99 during a backup"
+	besideWorst = "Slowest write during a backup"
 )
 
 // measureBackups: a backup while clients go on, what they notice, and a restore of it.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/ringkv/ringkv/internal/kvctl/svg"
 	"github.com/ringkv/ringkv/internal/units"
@@ -12,45 +13,37 @@ import (
 // The chart of ratios, in its own units.
 const (
 	chartWidth = 1000
-	chartLeft  = 430 // where the bars begin
+	chartLeft  = 400 // where the bars begin
 	chartRight = 930
 	chartTop   = 70
-	rowHeight  = 24
+	rowHeight  = 40
+	barHeight  = 18
 )
 
-// The colours of bars: better than the peer, and not.
+// The colors of bars where ringkv is faster and slower.
 const (
 	goodColor = "#3f8f5f"
 	badColor  = "#c8553d"
 )
 
-// goodness is how much better than the peer a row is: the ratio, turned over where
-// less is better.
-func (c *comparison) goodness() (middle, least, most float64) {
-	middle, least, most = c.ratios()
-	if c.Unit == "/s" {
-		return middle, least, most
-	}
-	return 1 / middle, 1 / most, 1 / least
+// chartedGroups names the groups in the chart of ratios.
+var chartedGroups = map[string]string{"rf1": "One node", "rf3": "Three nodes"}
+
+// isCharted selects the headline rows: throughput with 50 connections on the standard port.
+func (c *comparison) isCharted() bool {
+	return chartedGroups[c.Group] != "" && c.Unit == "/s" && strings.Contains(c.Work, " 50 connections") &&
+		!strings.Contains(c.Work, "cluster port")
 }
 
-// ratioChart draws a bar for every row of the overview that has a peer: how many times
-// as good, on a logarithmic scale, with the spread of the rounds. The types have a chart
-// of their own.
-func (r *results) ratioChart(ofTypes bool) string {
+// ratioChart draws a bar for each headline row, on a logarithmic scale, with a line for the range of the rounds.
+func (r *results) ratioChart() string {
 	var rows []comparison
 	low, high := 0.5, 2.0
 	for _, c := range r.Comparisons {
-		middle, least, most := c.goodness()
-		isShown := pageOf(c.Group) == overview
-		if ofTypes {
-			isShown = c.Group == types
+		if _, least, most := c.ratios(); c.isCharted() && least > 0 {
+			rows = append(rows, c)
+			low, high = min(low, least), max(high, most)
 		}
-		if !isShown || len(c.Theirs) == 0 || math.IsInf(middle, 0) || math.IsNaN(middle) || middle <= 0 {
-			continue
-		}
-		rows = append(rows, c)
-		low, high = min(low, least), max(high, most)
 	}
 	low, high = math.Pow(2, math.Floor(math.Log2(low))), math.Pow(2, math.Ceil(math.Log2(high)))
 	x := func(v float64) float64 {
@@ -58,24 +51,25 @@ func (r *results) ratioChart(ofTypes bool) string {
 	}
 	bottom := float64(chartTop + rowHeight*len(rows))
 	d := svg.New(chartWidth, int(bottom)+30)
-	d.Text(20, 30, 20, "start", svg.Ink, "ringkv beside its peers")
-	d.Text(20, 50, 13, "start", svg.Faint, "times as good as the peer (for times and memory: how many times less); thin line: spread of the rounds")
+	d.Text(20, 30, 20, "start", svg.Ink, "Throughput of ringkv relative to other stores")
+	d.Text(20, 50, 13, "start", svg.Faint, "Above 1, ringkv is faster. The thin line is the range across rounds.")
 	for v := low; v <= high; v *= 2 {
 		d.Line(x(v), chartTop-5, x(v), bottom, svg.Grid)
 		d.Text(x(v), bottom+18, 12, "middle", svg.Faint, fmt.Sprintf("%g", v))
 	}
 	for i := range rows {
-		c, y := &rows[i], float64(chartTop+rowHeight*i)
-		middle, least, most := c.goodness()
+		c, y := &rows[i], float64(chartTop+rowHeight*i)+rowHeight/2
+		middle, least, most := c.ratios()
 		color := goodColor
 		if middle < 1 {
 			color = badColor
 		}
 		from, to := min(x(1), x(middle)), max(x(1), x(middle))
-		d.Rect(from, y+4, to-from, rowHeight-10, color, 1, "")
-		d.Line(x(least), y+rowHeight/2-1, x(most), y+rowHeight/2-1, svg.Ink)
-		d.Text(chartLeft-60, y+16, 12, "end", svg.Ink, c.Group+": "+c.Work)
-		d.Text(chartRight+8, y+16, 12, "start", svg.Faint, fmt.Sprintf("%.2f", middle))
+		d.Rect(from, y-barHeight/2, to-from, barHeight, color, 1, "")
+		d.Line(x(least), y, x(most), y, svg.Ink)
+		d.Text(chartLeft-20, y-2, 14, "end", svg.Ink, chartedGroups[c.Group]+": "+c.Work)
+		d.Text(chartLeft-20, y+13, 12, "end", svg.Faint, "vs. "+c.Peer)
+		d.Text(chartRight+12, y+5, 14, "start", svg.Ink, fmt.Sprintf("%.2f", middle))
 	}
 	d.Line(x(1), chartTop-5, x(1), bottom, svg.Faint)
 	return d.String()

@@ -32,8 +32,8 @@ var costWorks = []struct {
 
 // What is counted of a work, for a command.
 const (
-	calls    = ", system calls each"
-	switches = ", context switches each"
+	calls    = ", system calls per command"
+	switches = ", context switches per command"
 )
 
 // otherBuild is the name of the kvnode that the flag beside names.

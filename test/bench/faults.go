@@ -43,7 +43,7 @@ func (s *ringkvServer) busiest() localcluster.Node {
 // under load. The longest time that any client was without an answer counts.
 func measureKills(ctx context.Context, r *run) error {
 	c := newContest("kills")
-	work := fmt.Sprintf("longest gap of any of %d clients", faultConnections)
+	work := fmt.Sprintf("Longest pause seen by any of %d clients", faultConnections)
 	kill := func(system string, s server, fault, mend func() error) error {
 		defer s.stop()
 		if err := r.fill(ctx, s); err != nil {
@@ -153,17 +153,17 @@ func measureDrain(ctx context.Context, r *run) error {
 		c.add(r.results, comparison{Work: w + longestGap, Unit: "ms", Worst: true}, "")
 	}
 	c.add(r.results, comparison{Work: comesBack + failedCommands, Unit: failures, Worst: true}, "")
-	c.add(r.results, comparison{Work: ofAll + failedCommands, Unit: failures, Worst: true, Note: "a closed connection answers no more"}, "")
+	c.add(r.results, comparison{Work: ofAll + failedCommands, Unit: failures, Worst: true, Note: "on connections that the node closed"}, "")
 	return nil
 }
 
 // The works of graceful stops.
 const (
-	ofOthers       = "24 clients of the other nodes"
-	ofAll          = "24 clients of all nodes"
-	comesBack      = "24 clients while the node comes back"
-	undisturbed    = "24 clients while nothing happens"
-	longestGap     = ": longest gap of any"
-	failedCommands = ": commands that failed"
-	failures       = "failed"
+	ofOthers       = "Shutdown, clients of the other nodes"
+	ofAll          = "Shutdown, clients of all nodes"
+	comesBack      = "Rejoin"
+	undisturbed    = "No restart"
+	longestGap     = ": longest pause"
+	failedCommands = ": failed commands"
+	failures       = "" // a plain count
 )

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// machine is where a run took place, and with what.
+// machine describes the hardware and the software versions of a run.
 type machine struct {
 	CPU     string `json:"cpu"`
 	Cores   int    `json:"cores"`
@@ -24,6 +24,7 @@ type machine struct {
 	SyncP99 string `json:"fdatasyncP99"`
 	Go      string `json:"go"`
 	Redis   string `json:"redis"`
+	Valkey  string `json:"valkey,omitempty"`
 	Etcd    string `json:"etcd"`
 	Commit  string `json:"commit"`
 }
@@ -31,8 +32,17 @@ type machine struct {
 func (m machine) processors() string { return fmt.Sprintf("%d cores of %s", m.Cores, m.CPU) }
 
 func (m machine) String() string {
-	return fmt.Sprintf("%s, %d GiB, Linux %s, fdatasync of 4 KiB %s (p99 %s); ringkv %s (%s), Redis %s, etcd %s",
-		m.processors(), m.Memory>>30, m.Kernel, m.SyncP50, m.SyncP99, m.Commit, m.Go, m.Redis, m.Etcd)
+	return fmt.Sprintf("%s, %d GiB of memory, Linux %s, %s. An fdatasync of 4 KiB takes %s (p99 %s)",
+		m.processors(), m.Memory>>30, m.Kernel, m.Go, m.SyncP50, m.SyncP99)
+}
+
+// versionOf returns the name and version of a peer, or "" if it is not another store.
+func (m machine) versionOf(peer string) string {
+	store, _, _ := strings.Cut(peer, ",")
+	if version := map[string]string{"Redis": m.Redis, "Valkey": m.Valkey, "etcd": m.Etcd}[store]; version != "" {
+		return store + " " + version
+	}
+	return ""
 }
 
 func describeMachine(ctx context.Context, s *settings) (machine, error) {
@@ -62,9 +72,12 @@ func describeMachine(ctx context.Context, s *settings) (machine, error) {
 		return m, err
 	}
 	m.SyncP50, m.SyncP99 = p50.Round(time.Microsecond).String(), p99.Round(time.Microsecond).String()
-	m.Redis = field(firstLine(ctx, "redis-server", "--version"), "v=")
+	m.Redis = field(firstLine(ctx, s.redis, "--version"), "v=")
 	if m.Redis == "" {
-		return m, fmt.Errorf("there is no redis-server: install it (apt-get install redis-server redis-tools)")
+		return m, fmt.Errorf("cannot run %q: install Redis with hack/redis-servers, and pass its path with -redis", s.redis)
+	}
+	if s.valkey != "" {
+		m.Valkey = field(firstLine(ctx, s.valkey, "--version"), "v=")
 	}
 	if s.etcd != "" {
 		m.Etcd = strings.TrimPrefix(firstLine(ctx, s.etcd, "--version"), "etcd Version: ")

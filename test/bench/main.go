@@ -1,6 +1,5 @@
-// Command bench measures ringkv beside Redis and etcd: in one run, on one machine,
-// on one disk, started in turn, several rounds. What it finds goes into
-// docs/performance.md and the pages that it links to. Start it with `make bench-peers`.
+// Command bench compares ringkv with Redis, Valkey and etcd. It runs them in turn on the same machine and disk, for
+// several rounds, and writes the results to docs/performance.md and a full report. Start it with `make bench-peers`.
 package main
 
 import (
@@ -17,7 +16,7 @@ import (
 	"time"
 )
 
-// settings are what the run is told.
+// settings are the command-line flags.
 type settings struct {
 	only   string
 	rounds int
@@ -30,12 +29,12 @@ type settings struct {
 	// collection is the only type of which the group large makes collections; empty: all.
 	collection string
 
-	kvnode, etcd, etcdLoad string // programs
-	valkey                 string // the same
+	kvnode, etcd, etcdLoad string // binaries
+	redis, valkey          string // binaries
 	beside                 string // another build of kvnode
 	partitions             int    // 0: as many as a new cluster has
 	dir                    string // data and logs; on the disk that is to be measured
-	docs                   string // folder of the pages
+	docs                   string // the manual's directory
 }
 
 func main() {
@@ -49,28 +48,29 @@ func main() {
 		os.Exit(status(serveThrough(os.Args[2], os.Args[3])))
 	}
 	var s settings
-	flag.StringVar(&s.only, "only", "", "groups to measure, separated by commas: "+strings.Join(groupNames(), " ")+" (default: all but "+strings.Join(onRequest(), " ")+")")
-	flag.IntVar(&s.rounds, "rounds", 3, "how often each system is started and measured")
-	flag.DurationVar(&s.time, "time", 2*time.Second, "how long each rate is measured")
-	flag.IntVar(&s.kills, "kills", 20, "how many leaders are killed, of each system")
-	flag.IntVar(&s.keys, "restart-keys", 5_000_000, "keys to restart with")
-	flag.IntVar(&s.most, "memory-keys", 10_000_000, "most keys to measure memory with")
-	flag.IntVar(&s.scaleKeys, "scale-keys", 1_000_000, "keys of the cluster that splits, or gets more nodes")
-	flag.StringVar(&s.collection, "collection", "", "what the group large measures alone: hash, list, set or 'sorted set'")
-	flag.StringVar(&s.kvnode, "kvnode", "bin/kvnode", "the kvnode to run")
-	flag.StringVar(&s.beside, "beside", "", "another build of kvnode, whose costs are printed beside those of this one")
-	flag.IntVar(&s.partitions, "partitions", 0, "partitions of the clusters whose costs are counted; 0 means the default")
-	flag.StringVar(&s.etcd, "etcd", "", "the etcd to run; without one its columns stay empty")
-	flag.StringVar(&s.etcdLoad, "etcd-load", "", "the program of test/bench/etcd")
-	flag.StringVar(&s.valkey, "valkey", "", "a valkey-server, or a redis-server of 7.2 or later, that keeps three copies as well; without one its columns stay empty")
-	flag.StringVar(&s.dir, "dir", "build/bench", "folder for data and logs, on the disk that is to be measured")
-	flag.StringVar(&s.docs, "docs", "docs", "folder of the pages")
-	render := flag.Bool("render", false, "measure nothing, and write the pages anew from what was measured before")
+	flag.StringVar(&s.only, "only", "", "comma-separated groups to measure: "+strings.Join(groupNames(), " ")+" (default: all but "+strings.Join(onRequest(), " ")+")")
+	flag.IntVar(&s.rounds, "rounds", 3, "number of times to start and measure each system")
+	flag.DurationVar(&s.time, "time", 2*time.Second, "duration of each throughput measurement")
+	flag.IntVar(&s.kills, "kills", 20, "number of leaders to kill in each system")
+	flag.IntVar(&s.keys, "restart-keys", 5_000_000, "number of keys in the restart group")
+	flag.IntVar(&s.most, "memory-keys", 10_000_000, "largest number of keys in the memory group")
+	flag.IntVar(&s.scaleKeys, "scale-keys", 1_000_000, "number of keys in the splits and scale groups")
+	flag.StringVar(&s.collection, "collection", "", "limit the large group to one type: hash, list, set or 'sorted set'")
+	flag.StringVar(&s.kvnode, "kvnode", "bin/kvnode", "path of kvnode")
+	flag.StringVar(&s.beside, "beside", "", "path of a second kvnode to compare with in the costs group")
+	flag.IntVar(&s.partitions, "partitions", 0, "number of partitions in the costs group; 0 means the default")
+	flag.StringVar(&s.etcd, "etcd", "", "path of etcd; if empty, etcd is not measured")
+	flag.StringVar(&s.etcdLoad, "etcd-load", "", "path of the load generator in test/bench/etcd")
+	flag.StringVar(&s.redis, "redis", "redis-server", "path of redis-server")
+	flag.StringVar(&s.valkey, "valkey", "", "path of valkey-server; if empty, Valkey is not measured")
+	flag.StringVar(&s.dir, "dir", "build/bench", "directory for data, logs and the full report, on the disk to measure")
+	flag.StringVar(&s.docs, "docs", "docs", "directory of the manual")
+	render := flag.Bool("render", false, "regenerate the page from the stored results, without measuring")
 	flag.Parse()
 	if *render {
 		r, err := loadResults(s.docs)
 		if err == nil {
-			err = r.save(s.docs)
+			err = r.publish(s.docs)
 		}
 		os.Exit(status(err))
 	}
@@ -87,27 +87,28 @@ func status(err error) int {
 	return 1
 }
 
-// group is a part of the run that can be asked for alone.
+// group is a set of measurements that -only can select.
 type group struct {
 	name      string
-	onRequest bool // not part of a run that asks for nothing
+	onRequest bool // measured only if -only names it
 	measure   func(context.Context, *run) error
 }
 
-// groups are in the order of the report.
+// groups are in the order in which they run.
 var groups = []group{
 	{name: "rf1", measure: measureOneNode},
 	{name: "rf3", measure: measureThreeNodes},
+	{name: layouts, measure: measureLayouts},
 	{name: types, measure: measureTypes},
 	{name: applications, measure: measureApplications},
 	{name: "secure", measure: measureSecure},
 	{name: "backups", measure: measureBackups},
-	{name: limits, measure: measureLimits},
-	{name: costs, measure: measureCosts},
-	{name: "forward", measure: measureForwarding},
+	{name: limits, measure: measureLimits, onRequest: true},
+	{name: costs, measure: measureCosts, onRequest: true},
+	{name: "forward", measure: measureForwarding, onRequest: true},
 	{name: "memory", measure: measureMemory},
 	{name: "restart", measure: measureRestart},
-	{name: "pauses", measure: measurePauses},
+	{name: "pauses", measure: measurePauses, onRequest: true},
 	{name: "kills", measure: measureKills},
 	{name: "drain", measure: measureDrain},
 	{name: "idle", measure: measureIdle},
@@ -147,14 +148,14 @@ func (s *settings) chosen() ([]group, error) {
 	for name := range strings.SplitSeq(s.only, ",") {
 		i := slices.IndexFunc(groups, func(g group) bool { return g.name == name })
 		if i < 0 {
-			return nil, fmt.Errorf("nothing is called %q: choose of %s", name, strings.Join(groupNames(), " "))
+			return nil, fmt.Errorf("unknown group %q: choose from %s", name, strings.Join(groupNames(), " "))
 		}
 		out = append(out, groups[i])
 	}
 	return out, nil
 }
 
-// run is a run under way.
+// run is the state of a run in progress.
 type run struct {
 	settings
 	results *results
@@ -170,7 +171,7 @@ func (s *settings) run(ctx context.Context) (err error) {
 		return errors.New("rounds, time, kills and keys must be positive")
 	}
 	if s.collection != "" && !slices.ContainsFunc(largeKinds, func(k largeKind) bool { return k.name == s.collection }) {
-		return fmt.Errorf("no collection is called %q: choose hash, list, set or 'sorted set'", s.collection)
+		return fmt.Errorf("unknown collection type %q: choose hash, list, set or 'sorted set'", s.collection)
 	}
 	if s.dir, err = filepath.Abs(s.dir); err != nil {
 		return err
@@ -186,21 +187,20 @@ func (s *settings) run(ctx context.Context) (err error) {
 	if r.results, err = loadResults(s.docs); err != nil {
 		return err
 	}
-	if machine.Etcd == "" { // a run without etcd keeps the tables that an earlier one measured with it
-		machine.Etcd = r.results.Machine.Etcd
-	}
 	r.results.Machine = machine
 	fmt.Println(machine)
 	var errs []error
 	for _, g := range chosen {
 		began := time.Now()
 		fmt.Printf("== %s\n", g.name)
-		// What is measured is kept, whatever becomes of the rest.
+		// Results are saved after each group, so a later failure does not lose them.
 		if err := g.measure(ctx, r); err != nil {
 			fmt.Fprintf(os.Stderr, "bench: %s: %v\n", g.name, err)
 			errs = append(errs, fmt.Errorf("%s: %w", g.name, err))
+		} else {
+			r.results.dropOlder(g.name, began)
 		}
-		if err := r.results.save(s.docs); err != nil {
+		if err := errors.Join(r.results.publish(s.docs), r.results.writeReport(s.dir)); err != nil {
 			return err
 		}
 		if ctx.Err() != nil {

@@ -49,7 +49,7 @@ func measureMemory(ctx context.Context, r *run) error {
 	var sizes []int
 	for _, n := range []int{1_000_000, r.most} {
 		if n <= r.most && works[n] == "" {
-			works[n], sizes = fmt.Sprintf("%g M keys of 16 bytes with %d bytes", float64(n)/1e6, smallValue), append(sizes, n)
+			works[n], sizes = fmt.Sprintf("%g million keys, %d-byte values", float64(n)/1e6, smallValue), append(sizes, n)
 		}
 	}
 	for system, start := range r.starters(ctx) {
@@ -87,7 +87,7 @@ const perKey = "bytes/key"
 // that was written.
 func measureRestart(ctx context.Context, r *run) error {
 	c := newContest("restart")
-	work := fmt.Sprintf("%g M keys of 16 bytes with %d bytes", float64(r.keys)/1e6, smallValue)
+	work := fmt.Sprintf("%g million keys, %d-byte values", float64(r.keys)/1e6, smallValue)
 	last := fmt.Sprintf("key:%012d", r.keys-1)
 	for system, start := range r.starters(ctx) {
 		err := func() error {
@@ -102,7 +102,7 @@ func measureRestart(ctx context.Context, r *run) error {
 			for range r.rounds {
 				s.stop()
 				began := time.Now()
-				if s, err = startAgain(s); err != nil {
+				if s, err = r.startAgain(s); err != nil {
 					return err
 				}
 				address := s.addresses()[0]
@@ -122,17 +122,17 @@ func measureRestart(ctx context.Context, r *run) error {
 }
 
 // startAgain starts a store that was stopped, on its data.
-func startAgain(s server) (server, error) {
+func (r *run) startAgain(s server) (server, error) {
 	if ours, ok := s.(*ringkvServer); ok {
 		return ours, ours.start()
 	}
-	return startRedis(debianRedis, s.(*redisServer).cmd.Dir, "everysec")
+	return startRedis(r.redis, s.(*redisServer).cmd.Dir, "everysec")
 }
 
 // measureIdle: what a cluster that nobody uses takes of the processor.
 func measureIdle(ctx context.Context, r *run) error {
 	c := newContest("idle")
-	const work = "three nodes, 64 partitions of three copies, the busiest node"
+	const work = "Busiest of three nodes, 64 partitions"
 	watch := func(system string, s server) error {
 		defer s.stop()
 		used, err := idle(s)
@@ -163,7 +163,7 @@ func measureIdle(ctx context.Context, r *run) error {
 	return nil
 }
 
-const ofACore = "% of a core"
+const ofACore = "% of a CPU"
 
 // Before a store counts as idle, and how long it is watched then.
 const (

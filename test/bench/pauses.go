@@ -96,7 +96,7 @@ var (
 
 // What is added to the name of a work.
 const (
-	answered  = ": answered in the worst second"
+	answered  = ": completed in the worst second"
 	highTimes = ": p99.9"
 )
 

@@ -88,7 +88,7 @@ func measureOneNode(ctx context.Context, r *run) error {
 	}
 	for _, w := range oneNodeWorks {
 		if w.load.test == "set" {
-			c.add(r.results, comparison{Work: w.String(), Unit: "/s", Peer: redisEverySec, Note: "which may lose a second"}, w.String())
+			c.add(r.results, comparison{Work: w.String(), Unit: "/s", Peer: redisEverySec, Note: "Redis can lose 1 s of writes"}, w.String())
 		}
 	}
 	return nil
@@ -171,7 +171,7 @@ func measureThreeNodes(ctx context.Context, r *run) error {
 		c.add(r.results, comparison{Work: threeLeaderGets[i].work, Unit: "/s", Peer: etcdThree}, w.work)
 	}
 	for _, w := range []rate{deepSet, deepLeaderSet} {
-		c.add(r.results, comparison{Work: w.work, Unit: "/s", Peer: redisAlways, Note: "Redis keeps one copy"}, deepSet.work)
+		c.add(r.results, comparison{Work: w.work, Unit: "/s", Peer: redisAlways, Note: "Redis is not replicated"}, deepSet.work)
 	}
 	for i, w := range toAnyNode {
 		for _, ours := range []string{w.work, toLeaders[i].work} {
@@ -221,7 +221,7 @@ const nearLimit = "limit3"
 // The group of what this machine allows, and who shows it: see bareCommand.
 const (
 	limits      = "limits"
-	systemCalls = "system calls alone"
+	systemCalls = "minimal server"
 )
 
 // measureLimits: what is left to reach when a store does nothing but talk to clients, to
@@ -230,7 +230,7 @@ func measureLimits(ctx context.Context, r *run) error {
 	c := newContest(limits)
 	c.subject = systemCalls
 	deep := deepSet
-	deep.work += ", three copies" // oneNodeWorks has it with one
+	deep.work += ", three replicas" // oneNodeWorks has it with one
 	for round := range r.rounds {
 		err := inTurn(round, func() error {
 			s, err := r.startBare(ctx, 1)
@@ -285,9 +285,9 @@ func measureLimits(ctx context.Context, r *run) error {
 		c.add(r.results, comparison{Work: w.String(), Unit: "/s", Peer: redisAlways}, w.String())
 	}
 	for _, w := range append(slices.Clone(threeSets), threeGets...) {
-		c.add(r.results, comparison{Work: w.work, Unit: "/s", Peer: etcdThree, Note: "three copies"}, w.work)
+		c.add(r.results, comparison{Work: w.work, Unit: "/s", Peer: etcdThree, Note: "three replicas"}, w.work)
 	}
-	c.add(r.results, comparison{Work: deep.work, Unit: "/s", Peer: redisAlways, Note: "Redis keeps one copy"}, deep.work)
+	c.add(r.results, comparison{Work: deep.work, Unit: "/s", Peer: redisAlways, Note: "Redis is not replicated"}, deep.work)
 	c.addForwarding(r.results, forwardedGets, "through another process")
 	return nil
 }
@@ -305,7 +305,7 @@ var (
 )
 
 // atLeader is the system that is asked for the same where nobody has to forward it.
-const atLeader = "asked of the leader"
+const atLeader = "sent to the leader"
 
 // measureForwarding: the same work asked of nodes that have to forward it and of
 // those that lead.

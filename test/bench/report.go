@@ -8,41 +8,72 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// The generated part of a page is between these lines; what is around them is written
-// by people.
+// The generated part of the page is between these lines.
 const (
 	beginMark = "<!-- begin: written by make bench-peers -->"
 	endMark   = "<!-- end: written by make bench-peers -->"
 )
 
-// The pages: what users want to know first, the same for all that is more than strings, and what explains it.
+// The page for users and its chart, relative to the manual's directory, and the full report, relative to the run's.
 const (
-	overview = "performance.md"
-	features = "performance/features.md"
-	details  = "inside/performance.md"
+	pageFile   = "performance.md"
+	chartFile  = "performance/ratios.svg"
+	reportFile = "report.md"
 )
 
-// writeReport renews the generated parts of the pages, and the charts.
-func (r *results) writeReport(docs string) error {
-	errs := []error{r.writePage(docs, overview), r.writePage(docs, features), r.writePage(docs, details), writeChart(docs, "ratios", r.ratioChart(false))}
-	if slices.ContainsFunc(r.Comparisons, func(c comparison) bool { return c.Group == types }) {
-		errs = append(errs, writeChart(docs, types, r.ratioChart(true)))
-	}
-	for _, c := range growthCharts {
-		if lines := r.lines(c.name); len(lines) > 0 {
-			errs = append(errs, writeChart(docs, c.name, growthChart(c.title, lines)))
-		}
-	}
-	return errors.Join(errs...)
+// topic is the table of one group.
+type topic struct {
+	group, title string
+	published    bool   // the table is on the page for users, not only in the full report
+	except       string // rows whose workload contains this are left out of that page
 }
 
-func (r *results) writePage(docs, page string) error {
-	name := filepath.Join(docs, page)
+// topics are in the order in which they are printed.
+var topics = []topic{
+	{group: "rf1", title: "One node", published: true},
+	{group: "rf3", title: "Three nodes with three replicas", published: true},
+	{group: layouts, title: "Sixteen partitions compared with one", published: true},
+	{group: types, title: "Hashes, lists, sets and sorted sets", published: true, except: "pipeline 16"},
+	{group: applications, title: "Scripts, streams, pub/sub and transactions", published: true, except: "pipeline 16"},
+	{group: "secure", title: "TLS between nodes", published: true},
+	{group: "kills", title: "Failover after a leader crashes", published: true},
+	{group: "drain", title: "Graceful restart of a node", published: true},
+	{group: "restart", title: "Startup time", published: true},
+	{group: splits, title: "Splitting one partition into sixteen", published: true},
+	{group: scale, title: "Scaling from three nodes to nine", published: true},
+	{group: "backups", title: "Backup and restore", published: true},
+	{group: "memory", title: "Memory per key", published: true},
+	{group: "idle", title: "Idle CPU usage", published: true},
+	{group: limits, title: "Upper bound of the machine"},
+	{group: nearLimit, title: "Three nodes compared with the upper bound"},
+	{group: costs, title: "Cost of a replicated write"},
+	{group: "forward", title: "Forwarding to the leader"},
+	{group: "pauses", title: "Tail latency"},
+	{group: large, title: "Collections with ten million elements"},
+}
+
+// published returns the results that belong in the manual.
+func (r *results) published() *results {
+	out := &results{Machine: r.Machine}
+	for _, c := range r.Comparisons {
+		if slices.ContainsFunc(topics, func(t topic) bool {
+			return t.group == c.Group && t.published && (t.except == "" || !strings.Contains(c.Work, t.except))
+		}) {
+			out.Comparisons = append(out.Comparisons, c)
+		}
+	}
+	return out
+}
+
+// writePage replaces the generated part of the page for users, and its chart.
+func (r *results) writePage(docs string) error {
+	name := filepath.Join(docs, pageFile)
 	old, err := os.ReadFile(name)
 	if err != nil {
 		return err
@@ -53,25 +84,33 @@ func (r *results) writePage(docs, page string) error {
 	}
 	var b bytes.Buffer
 	b.Write(old[:begin])
-	fmt.Fprintf(&b, "%s\n%s", beginMark, r.markdown(page))
+	fmt.Fprintf(&b, "%s\n\n![Throughput of ringkv relative to other stores](%s)\n%s\n", beginMark, chartFile, r.markdown())
 	b.Write(old[end:])
-	return os.WriteFile(name, b.Bytes(), 0o644)
+	return errors.Join(os.WriteFile(name, b.Bytes(), 0o644), os.WriteFile(filepath.Join(docs, chartFile), []byte(r.ratioChart()), 0o644))
 }
 
-func writeChart(docs, name, picture string) error {
-	return os.WriteFile(filepath.Join(docs, "performance", name+".svg"), []byte(picture), 0o644)
+// writeReport writes all tables and the growth charts into dir.
+func (r *results) writeReport(dir string) error {
+	text := "# Benchmark report\n" + r.markdown()
+	var errs []error
+	for _, c := range growthCharts {
+		if lines := r.lines(c.name); len(lines) > 0 {
+			text += fmt.Sprintf("\n![%s](%s.svg)\n", c.title, c.name)
+			errs = append(errs, os.WriteFile(filepath.Join(dir, c.name+".svg"), []byte(growthChart(c.title, lines)), 0o644))
+		}
+	}
+	return errors.Join(append(errs, os.WriteFile(filepath.Join(dir, reportFile), []byte(text), 0o644))...)
 }
 
-// growthCharts are the charts of what grows. What they show is explained by hand, with
-// the pictures, in performance.md.
+// growthCharts are the charts of the growth group.
 var growthCharts = []struct{ name, title string }{
-	{"keys", "rates by number of keys (one node, 50 connections, pipeline 16, 64 bytes)"},
-	{"memory", "memory by number of keys (one node, 64 bytes)"},
-	{"values", "rates by length of values (three copies, 50 connections)"},
-	{"partitions", "rates by partitions (three copies, 50 connections, pipeline 16, 256 bytes)"},
-	{"idle", "an idle node by partitions (three copies)"},
-	{"connections", "rates by connections (three copies, 256 bytes)"},
-	{"nodes", "rates by nodes, all on this machine (three copies, 50 connections, 256 bytes)"},
+	{"keys", "Throughput by number of keys (one node, 50 connections, pipeline 16, 64 bytes)"},
+	{"memory", "Memory by number of keys (one node, 64 bytes)"},
+	{"values", "Throughput by value size (three replicas, 50 connections)"},
+	{"partitions", "Throughput by partitions (three replicas, 50 connections, pipeline 16, 256 bytes)"},
+	{"idle", "Idle CPU usage by partitions (three replicas)"},
+	{"connections", "Throughput by connections (three replicas, 256 bytes)"},
+	{"nodes", "Throughput by nodes on one machine (three replicas, 50 connections, 256 bytes)"},
 }
 
 func (r *results) lines(chart string) (out []series) {
@@ -83,133 +122,104 @@ func (r *results) lines(chart string) (out []series) {
 	return out
 }
 
-// titles are the headings of the groups, in the order of the pages.
-var titles = []struct{ group, title, page string }{
-	{"rf1", "One node, one copy", overview},
-	{"rf3", "Three nodes, three copies", overview},
-	{types, "Hashes, lists, sets and sorted sets", features},
-	{large, "One collection of ten million elements", features},
-	{applications, "Scripts, streams, messages and transactions", features},
-	{"secure", "Three nodes with TLS between them", features},
-	{"backups", "Backups", features},
-	{splits, "One partition becomes sixteen", overview},
-	{scale, "Three nodes become nine", overview},
-	{"memory", "Memory", overview},
-	{"restart", "Restart", overview},
-	{"kills", "A killed leader", overview},
-	{"drain", "A node stopped gracefully", overview},
-	{"idle", "Idle", overview},
-	{limits, "What this machine allows", details},
-	{nearLimit, "Three nodes beside what it allows", details},
-	{costs, "What a write in three copies takes", details},
-	{"forward", "Asked of a node that does not lead", details},
-	{"pauses", "Pauses", details},
-}
-
-// pageOf returns the page that a group is on; empty for an unknown one.
-func pageOf(group string) string {
-	for _, t := range titles {
-		if t.group == group {
-			return t.page
-		}
-	}
-	return ""
-}
-
-func (r *results) markdown(page string) string {
+// markdown returns the description of the machine, and a table for each topic that has results.
+func (r *results) markdown() string {
 	var b strings.Builder
-	if page == overview {
-		fmt.Fprintf(&b, "\nThe last run: %s.\n", r.Machine)
-		b.WriteString("\n![ratios](performance/ratios.svg)\n")
-	}
-	for _, t := range titles {
-		if t.page == page {
-			r.writeGroup(&b, t.group, t.title)
+	fmt.Fprintf(&b, "\nMachine: %s.\n", r.Machine)
+	for _, t := range topics {
+		rows := slices.DeleteFunc(slices.Clone(r.Comparisons), func(c comparison) bool { return c.Group != t.group })
+		if len(rows) == 0 {
+			continue
 		}
+		subject := ringkv
+		if t.group == limits {
+			subject = systemCalls
+		}
+		fmt.Fprintf(&b, "\n## %s\n\n", t.title)
+		writeTable(&b, subject, rows)
+		fmt.Fprintf(&b, "\n%s\n", provenance(rows, r.Machine.processors()))
 	}
-	b.WriteString("\n")
 	return b.String()
 }
 
-func (r *results) writeGroup(b *strings.Builder, group, title string) {
-	var rows []comparison
-	for _, c := range r.Comparisons {
-		if c.Group == group {
-			rows = append(rows, c)
-		}
-	}
-	if len(rows) == 0 {
-		return
-	}
-	subject := ringkv
-	if group == limits {
-		subject = systemCalls
-	}
-	fmt.Fprintf(b, "\n### %s\n", title)
-	if group == types {
-		fmt.Fprintf(b, "\n![ratios](%s.svg)\n", types)
-	}
-	fmt.Fprintf(b, "\n| work | %s | peer | ratio |\n|---|---|---|---|\n", subject)
+// writeTable writes rows as Markdown, without the columns that are empty in all of them.
+func writeTable(b *strings.Builder, subject string, rows []comparison) {
+	header := []string{"Workload", "Compared with", subject, "Baseline", "Ratio", "Range"}
+	table := [][]string{header, slices.Repeat([]string{"---"}, len(header))}
 	for i := range rows {
-		rows[i].writeRow(b)
+		table = append(table, rows[i].cells())
 	}
-	fmt.Fprintf(b, "\n%s\n", measuredAt(rows))
+	for _, line := range table {
+		for column, cell := range line {
+			if slices.ContainsFunc(table[2:], func(row []string) bool { return row[column] != "" }) {
+				fmt.Fprintf(b, "| %s ", cell)
+			}
+		}
+		b.WriteString("|\n")
+	}
 }
 
-// measuredAt tells of which commits and processors rows are, which may have been measured in several runs.
-func measuredAt(rows []comparison) string {
-	const minute = "2006-01-02 15:04 UTC"
-	byTime := func(a, b comparison) int { return a.At.Compare(b.At) }
-	first, last := slices.MinFunc(rows, byTime), slices.MaxFunc(rows, byTime)
-	on := first.Processors
-	if last.Processors != on {
-		on += " and " + last.Processors
-	}
-	if first.Commit == last.Commit {
-		return fmt.Sprintf("Commit %s, %s; %s.", first.Commit, first.At.Format(minute), on)
-	}
-	return fmt.Sprintf("Commits %s, %s, to %s, %s; %s.", first.Commit, first.At.Format(minute), last.Commit, last.At.Format(minute), on)
-}
-
-func (c *comparison) writeRow(b *strings.Builder) {
-	theirs, ratio := c.Peer, ""
-	if len(c.Theirs) > 0 {
-		theirs = c.describe(c.Theirs) + " (" + c.Peer + ")"
-	}
-	if len(c.Theirs) > 0 && c.value(c.Theirs) != 0 {
-		middle, least, most := c.ratios()
-		ratio = fmt.Sprintf("%.2f", middle)
-		if least != most {
-			ratio += fmt.Sprintf(" (%.2f to %.2f)", least, most)
+// provenance names the commits and the versions of other stores that rows were measured with, and their CPUs unless
+// those are the current ones.
+func provenance(rows []comparison, current string) string {
+	var commits, versions, cpus []string
+	note := func(list *[]string, s string) {
+		if s != "" && !slices.Contains(*list, s) {
+			*list = append(*list, s)
 		}
 	}
+	for _, c := range rows {
+		note(&commits, c.Commit)
+		note(&versions, c.PeerVersion)
+		note(&cpus, c.Processors)
+	}
+	text := "Measured at commit " + strings.Join(commits, " and ")
+	if len(versions) > 0 {
+		text += ", with " + strings.Join(versions, " and ")
+	}
+	if !slices.Equal(cpus, []string{current}) {
+		text += ", on " + strings.Join(cpus, " and ")
+	}
+	return text + "."
+}
+
+// cells returns the row's text for each column of writeTable.
+func (c *comparison) cells() []string {
 	work := c.Work
 	if c.Note != "" {
 		work += " (" + c.Note + ")"
 	}
-	fmt.Fprintf(b, "| %s | %s | %s | %s |\n", work, c.describe(c.Ours), theirs, ratio)
+	var theirs, ratio, spread string
+	if len(c.Theirs) > 0 {
+		theirs = quantity(c.value(c.Theirs), c.Unit)
+	}
+	if middle, least, most := c.ratios(); middle != 0 {
+		ratio = fmt.Sprintf("%.2f", middle)
+		if least != most {
+			spread = fmt.Sprintf("%.2f–%.2f", least, most)
+		}
+	}
+	return []string{work, c.Peer, quantity(c.value(c.Ours), c.Unit), theirs, ratio, spread}
 }
 
-// describe is the value that stands for all rounds, with their spread.
-func (c *comparison) describe(rounds []float64) string {
-	text := quantity(c.value(rounds), c.Unit)
-	if c.Worst {
-		return fmt.Sprintf("%s (median %s of %d)", text, quantity(median(rounds), c.Unit), len(rounds))
+// rounded returns a value as it is printed: with three significant digits, or as an integer if that has more.
+func rounded(v float64) float64 {
+	if v >= 100 {
+		return math.Round(v)
 	}
-	return text
+	short, _ := strconv.ParseFloat(strconv.FormatFloat(v, 'g', 3, 64), 64) // FormatFloat's output always parses
+	return short
 }
 
 // quantity prints a value with its unit.
 func quantity(v float64, unit string) string {
-	switch unit {
-	case "/s":
-		return units.Count(int64(v)) + "/s"
-	case perKey:
-		return units.Count(int64(v)) + " " + unit
+	v = rounded(v)
+	number := strconv.FormatFloat(v, 'f', -1, 64)
+	if v >= 1000 {
+		number = units.Count(int64(v))
 	}
-	number := fmt.Sprintf("%.3g", v)
-	if v > 999 { // which might be 1e+03
-		number = units.Count(int64(math.Round(v)))
+	if unit == "/s" {
+		return number + unit
 	}
 	return strings.TrimSpace(number + " " + unit)
 }

@@ -10,33 +10,35 @@ import (
 	"time"
 )
 
-// results are what runs have found. They are kept beside the report, so that a run
-// of some groups renews these and leaves the others.
+// results are the measurements. The published ones are stored in the manual's directory, so that a run of some groups
+// replaces their tables and keeps the others.
 type results struct {
 	Machine     machine      `json:"machine"`
 	Comparisons []comparison `json:"comparisons"` // in the order in which they were first measured
 	Series      []series     `json:"series,omitempty"`
 }
 
-// comparison is one row of the table: what ringkv and a peer did with the same work.
+// comparison is one row of a table: the results of ringkv and of a baseline, the peer, for the same workload.
 type comparison struct {
 	Group string `json:"group"`
 	Work  string `json:"work"` // what was measured; with Group and Peer, the row's identity
 	Unit  string `json:"unit"` // of Ours and Theirs: "/s", "ms", ...
 	Peer  string `json:"peer,omitempty"`
+	// PeerVersion is set if the peer is another store, as in "Redis 8.8.0".
+	PeerVersion string `json:"peerVersion,omitempty"`
 	// Ours and Theirs are a value for each round; Theirs is empty if there is no peer.
 	Ours   []float64 `json:"ours"`
 	Theirs []float64 `json:"theirs,omitempty"`
-	// Worst means that the row is about the largest value, not about the middle one.
+	// Worst selects the maximum of the rounds instead of the median.
 	Worst  bool      `json:"worst,omitempty"`
 	Note   string    `json:"note,omitempty"`
 	Commit string    `json:"commit"` // of ringkv
 	At     time.Time `json:"at"`
-	// Processors are those of the machine, which may be another one with each run.
+	// Processors describes the machine's CPUs, which can differ between runs.
 	Processors string `json:"processors"`
 }
 
-// value is what stands for all rounds.
+// value summarizes the rounds.
 func (c *comparison) value(rounds []float64) float64 {
 	if c.Worst {
 		return slices.Max(rounds)
@@ -44,22 +46,24 @@ func (c *comparison) value(rounds []float64) float64 {
 	return median(rounds)
 }
 
-// ratios are Ours to Theirs, round by round: both were measured within the same
-// minutes, so what the machine did meanwhile hit both. least and most are the spread;
-// all are 0 without a peer.
+// ratios returns the quotient of the two values as they are printed, and the lowest and highest ratio within a single
+// round. All are 0 if there is no baseline to divide by.
 func (c *comparison) ratios() (middle, least, most float64) {
-	if len(c.Ours) == 0 || len(c.Theirs) == 0 {
+	if len(c.Ours) == 0 || len(c.Theirs) == 0 || c.value(c.Theirs) == 0 {
 		return 0, 0, 0
 	}
+	middle = rounded(c.value(c.Ours)) / rounded(c.value(c.Theirs))
+	least, most = middle, middle
 	if c.Worst {
-		r := slices.Max(c.Ours) / slices.Max(c.Theirs)
-		return r, r, r
+		return middle, least, most
 	}
-	var all []float64
 	for i := range min(len(c.Ours), len(c.Theirs)) {
-		all = append(all, c.Ours[i]/c.Theirs[i])
+		if c.Theirs[i] != 0 {
+			ratio := rounded(c.Ours[i]) / rounded(c.Theirs[i])
+			least, most = min(least, ratio), max(most, ratio)
+		}
 	}
-	return median(all), slices.Min(all), slices.Max(all)
+	return middle, least, most
 }
 
 func median(values []float64) float64 {
@@ -71,15 +75,23 @@ func median(values []float64) float64 {
 	return (sorted[(n-1)/2] + sorted[n/2]) / 2
 }
 
-// add puts a row in the place of the one with the same work, or at the end.
+// add replaces the row with the same workload and peer, or appends a new one.
 func (r *results) add(c comparison) {
 	c.Commit, c.Processors, c.At = r.Machine.Commit, r.Machine.processors(), time.Now().UTC().Truncate(time.Second)
+	c.PeerVersion = r.Machine.versionOf(c.Peer)
 	i := slices.IndexFunc(r.Comparisons, func(old comparison) bool { return old.Group == c.Group && old.Work == c.Work && old.Peer == c.Peer })
 	if i < 0 {
 		r.Comparisons = append(r.Comparisons, c)
 		return
 	}
 	r.Comparisons[i] = c
+}
+
+// dropOlder removes the rows of a group that were measured before a time.
+func (r *results) dropOlder(group string, than time.Time) {
+	r.Comparisons = slices.DeleteFunc(r.Comparisons, func(c comparison) bool {
+		return c.Group == group && c.At.Before(than.Truncate(time.Second))
+	})
 }
 
 const resultsFile = "performance/results.json"
@@ -96,9 +108,10 @@ func loadResults(docs string) (*results, error) {
 	return r, json.Unmarshal(b, r)
 }
 
-// save writes the results and the report about them.
-func (r *results) save(docs string) error {
-	b, err := json.MarshalIndent(r, "", "  ")
+// publish stores the results that belong in the manual, and updates its page.
+func (r *results) publish(docs string) error {
+	published := r.published()
+	b, err := json.MarshalIndent(published, "", "  ")
 	if err != nil {
 		return err
 	}
@@ -109,5 +122,5 @@ func (r *results) save(docs string) error {
 	if err := os.WriteFile(name, append(b, '\n'), 0o644); err != nil {
 		return err
 	}
-	return r.writeReport(docs)
+	return published.writePage(docs)
 }

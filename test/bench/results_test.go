@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,58 +16,112 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/bench"
 )
 
-func TestRatiosAreTakenRoundByRound(t *testing.T) {
-	// The machine was slow in the second round, for both.
-	c := comparison{Unit: "/s", Ours: []float64{200, 20, 210}, Theirs: []float64{100, 10, 100}}
-	middle, least, most := c.ratios()
-	require.Equal(t, []float64{2, 2, 2.1}, []float64{middle, least, most})
-	require.InDelta(t, 200, c.value(c.Ours), 0)
+func TestTheRatioIsTheQuotientOfThePrintedValues(t *testing.T) {
+	// The median of the per-round ratios is 1.5, which would not match the two medians beside it.
+	c := comparison{Work: "GET", Unit: "/s", Peer: "other", Ours: []float64{1500, 2000, 4500}, Theirs: []float64{1000, 4000, 2500}}
+	require.Equal(t, []string{"GET", "other", "2,000/s", "2,500/s", "0.80", "0.50–1.80"}, c.cells())
 
-	c = comparison{Unit: "ms", Worst: true, Ours: []float64{1, 9, 2}, Theirs: []float64{30, 3}}
-	middle, _, _ = c.ratios()
-	require.InDelta(t, 0.3, middle, 1e-9, "the worst of all with the worst of all")
+	c = comparison{Work: "p99", Unit: "ms", Peer: "other", Ours: []float64{10.04}, Theirs: []float64{1.004}}
+	require.Equal(t, []string{"p99", "other", "10 ms", "1 ms", "10.00", ""}, c.cells())
 
-	middle, least, most = (&comparison{Ours: []float64{1}}).ratios()
+	c = comparison{Work: "pause", Unit: "ms", Peer: "other", Worst: true, Ours: []float64{1, 9, 2}, Theirs: []float64{30, 3}}
+	require.Equal(t, []string{"pause", "other", "9 ms", "30 ms", "0.30", ""}, c.cells(), "maximum divided by maximum")
+}
+
+func TestAMissingOrZeroBaselineHasNoRatio(t *testing.T) {
+	c := comparison{Work: "completed", Unit: "%", Peer: "other", Ours: []float64{99}, Theirs: []float64{0}}
+	require.Equal(t, []string{"completed", "other", "99 %", "0 %", "", ""}, c.cells())
+
+	middle, least, most := (&comparison{Ours: []float64{1}}).ratios()
 	require.Equal(t, []float64{0, 0, 0}, []float64{middle, least, most})
 }
 
-func TestAPeerWithNothingHasNoRatio(t *testing.T) {
-	var b strings.Builder
-	(&comparison{Work: "answered", Unit: "%", Peer: "other", Ours: []float64{99}, Theirs: []float64{0}}).writeRow(&b)
-	require.Equal(t, "| answered | 99 % | 0 % (other) |  |\n", b.String())
+// newManual returns a directory with a page that has text around its generated part.
+func newManual(t *testing.T) (docs, page string) {
+	t.Helper()
+	docs = t.TempDir()
+	page = filepath.Join(docs, pageFile)
+	require.NoError(t, os.WriteFile(page, []byte("# Above\n\n"+beginMark+"\nold\n"+endMark+"\n\nbelow\n"), 0o644))
+	return docs, page
 }
 
-func TestARunRenewsItsRowsAndKeepsWhatPeopleWrote(t *testing.T) {
-	docs := t.TempDir()
-	require.NoError(t, os.Mkdir(filepath.Join(docs, "inside"), 0o755))
-	require.NoError(t, os.Mkdir(filepath.Join(docs, "performance"), 0o755))
-	page := filepath.Join(docs, overview)
-	for _, name := range []string{page, filepath.Join(docs, features), filepath.Join(docs, details)} {
-		require.NoError(t, os.WriteFile(name, []byte("# Above\n\n"+beginMark+"\nold\n"+endMark+"\n\nbelow\n"), 0o644))
+func readText(t *testing.T, name string) string {
+	t.Helper()
+	b, err := os.ReadFile(name)
+	require.NoError(t, err)
+	return string(b)
+}
+
+func TestDiagnosticsAppearOnlyInTheFullReport(t *testing.T) {
+	docs, page := newManual(t)
+	r := &results{Series: []series{{Chart: "keys", Line: "SET", Unit: "/s", At: []point{{X: 1, Y: 10}, {X: 4, Y: 20}}}}}
+	r.add(comparison{Group: types, Work: "HSET, pipeline 1", Ours: []float64{1}})
+	r.add(comparison{Group: types, Work: "HSET, pipeline 16", Ours: []float64{1}})
+	r.add(comparison{Group: costs, Work: "context switches", Ours: []float64{1}})
+	dir := t.TempDir()
+	require.NoError(t, errors.Join(r.publish(docs), r.writeReport(dir)))
+
+	require.Contains(t, readText(t, page), "| HSET, pipeline 1 |")
+	for _, diagnostic := range []string{"pipeline 16", "context switches", "keys"} {
+		require.NotContains(t, readText(t, page), diagnostic)
+		require.NotContains(t, readText(t, filepath.Join(docs, resultsFile)), diagnostic)
+		require.Contains(t, readText(t, filepath.Join(dir, reportFile)), diagnostic)
 	}
-	r := &results{Machine: machine{CPU: "a <fast> one", Cores: 2, Commit: "abc"}}
-	r.add(comparison{Group: "rf1", Work: "SET", Unit: "/s", Peer: redisAlways, Ours: []float64{1000}, Theirs: []float64{500}})
-	r.add(comparison{Group: "kills", Work: "gap", Unit: "ms", Worst: true, Ours: []float64{700, 900}})
-	require.NoError(t, r.save(docs))
+	require.FileExists(t, filepath.Join(dir, "keys.svg"))
+}
+
+func TestEveryGroupHasATable(t *testing.T) {
+	for _, g := range groups {
+		hasTable := slices.ContainsFunc(topics, func(t topic) bool { return t.group == g.name })
+		require.Equal(t, g.name != "growth", hasTable, g.name)
+	}
+}
+
+func TestMeasuringAGroupDropsItsOlderRows(t *testing.T) {
+	began := time.Now()
+	r := &results{Comparisons: []comparison{
+		{Group: "rf1", Work: "renamed", At: began.Add(-time.Hour)},
+		{Group: "rf3", Work: "other group", At: began.Add(-time.Hour)},
+	}}
+	r.add(comparison{Group: "rf1", Work: "new"})
+	r.dropOlder("rf1", began)
+	require.Len(t, r.Comparisons, 2)
+	require.Equal(t, []string{"other group", "new"}, []string{r.Comparisons[0].Work, r.Comparisons[1].Work})
+}
+
+func TestTheManualShowsTheStoredResults(t *testing.T) {
+	const docs = "../../docs"
+	r, err := loadResults(docs)
+	require.NoError(t, err)
+	require.Contains(t, readText(t, filepath.Join(docs, pageFile)), r.markdown(), "run: go run ./test/bench -render")
+}
+
+func TestARunReplacesItsRowsAndKeepsTheSurroundingText(t *testing.T) {
+	docs, page := newManual(t)
+	r := &results{Machine: machine{CPU: "a <fast> one", Cores: 2, Commit: "abc", Redis: "8.8.0"}}
+	const work = "SET, 50 connections"
+	r.add(comparison{Group: "rf1", Work: work, Unit: "/s", Peer: redisAlways, Ours: []float64{1000}, Theirs: []float64{500}})
+	r.add(comparison{Group: "kills", Work: "pause", Unit: "ms", Worst: true, Ours: []float64{700, 900}})
+	require.NoError(t, r.publish(docs))
 
 	again, err := loadResults(docs)
 	require.NoError(t, err)
 	require.Equal(t, r, again)
-	again.add(comparison{Group: "rf1", Work: "SET", Unit: "/s", Peer: redisAlways, Ours: []float64{500}, Theirs: []float64{500}})
-	require.Len(t, again.Comparisons, 2, "the same work again takes its place")
-	require.NoError(t, again.save(docs))
+	again.add(comparison{Group: "rf1", Work: work, Unit: "/s", Peer: redisAlways, Ours: []float64{500}, Theirs: []float64{500}})
+	require.Len(t, again.Comparisons, 2, "the same workload replaces its row")
+	require.NoError(t, again.publish(docs))
 
-	b, err := os.ReadFile(page)
-	require.NoError(t, err)
-	text := string(b)
+	text := readText(t, page)
 	require.True(t, strings.HasPrefix(text, "# Above\n\n"+beginMark), text)
 	require.True(t, strings.HasSuffix(text, endMark+"\n\nbelow\n"), text)
 	require.NotContains(t, text, "old")
-	require.Contains(t, text, "| SET | 500/s | 500/s (Redis, appendfsync always) | 1.00 |")
-	require.Contains(t, text, "| gap | 900 ms (median 800 ms of 2) |  |  |")
+	require.Contains(t, text, "| Redis, appendfsync always | 500/s | 500/s | 1.00 |\n")
+	require.Contains(t, text, "Measured at commit abc, with Redis 8.8.0.\n")
+	require.Contains(t, text, "| Workload | ringkv |\n| --- | --- |\n| pause | 900 ms |\n")
 
-	picture, err := os.ReadFile(filepath.Join(docs, "performance", "ratios.svg"))
+	picture, err := os.ReadFile(filepath.Join(docs, chartFile))
 	require.NoError(t, err)
+	require.Contains(t, string(picture), "One node: "+work)
 	require.NotContains(t, string(picture), "NaN")
 	for decoder := xml.NewDecoder(strings.NewReader(string(picture))); ; {
 		_, err := decoder.Token()
@@ -77,7 +132,7 @@ func TestARunRenewsItsRowsAndKeepsWhatPeopleWrote(t *testing.T) {
 	}
 
 	require.NoError(t, os.WriteFile(page, []byte("no marks"), 0o644))
-	require.ErrorContains(t, r.save(docs), beginMark)
+	require.ErrorContains(t, r.publish(docs), beginMark)
 }
 
 func TestWhatRedisBenchmarkPrintsIsUnderstoodOrRefused(t *testing.T) {
@@ -111,9 +166,9 @@ func TestNoSystemIsAlwaysTheFirst(t *testing.T) {
 	require.ElementsMatch(t, []string{"a", "b", "c"}, firsts)
 }
 
-func TestRowsOfSeveralRunsNameTheFirstAndTheLastCommit(t *testing.T) {
-	at := time.Date(2026, 1, 2, 3, 4, 0, 0, time.UTC)
-	rows := []comparison{{Commit: "b", At: at.Add(time.Hour), Processors: "new ones"}, {Commit: "a", At: at, Processors: "old ones"}}
-	require.Equal(t, "Commits a, 2026-01-02 03:04 UTC, to b, 2026-01-02 04:04 UTC; old ones and new ones.", measuredAt(rows))
-	require.Equal(t, "Commit a, 2026-01-02 03:04 UTC; old ones.", measuredAt(rows[1:]))
+func TestATableNamesItsCommitsAndAnyOtherMachine(t *testing.T) {
+	rows := []comparison{{Commit: "a", Processors: "old CPUs"}, {Commit: "b", Processors: "new CPUs"}, {Commit: "b", Processors: "new CPUs"}}
+	require.Equal(t, "Measured at commit a and b, on old CPUs and new CPUs.", provenance(rows, "new CPUs"))
+	require.Equal(t, "Measured at commit a, on old CPUs.", provenance(rows[:1], "new CPUs"))
+	require.Equal(t, "Measured at commit b.", provenance(rows[1:], "new CPUs"))
 }

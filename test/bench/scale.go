@@ -23,19 +23,19 @@ const (
 
 // What is measured of it.
 const (
-	untilSplit = ": until the partitions are split"
-	untilMoved = ": until all have their share"
-	waitP99    = ": p99 of the worst five seconds"
-	waitMost   = ": longest command"
+	untilSplit = ": time until all splits finish"
+	untilMoved = ": time until the data is balanced"
+	waitP99    = ": p99 in the worst five seconds"
+	waitMost   = ": slowest command"
 )
 
 // afterwards is the same cluster when nothing changes any more: what so many nodes make wait on one machine.
-const afterwards = "the nine afterwards"
+const afterwards = "nine nodes, after scaling"
 
 // measureScale has three nodes become nine.
 func measureScale(ctx context.Context, r *run) error {
 	c := newContest(scale)
-	work := fmt.Sprintf("%g M keys", float64(r.scaleKeys)/1e6)
+	work := fmt.Sprintf("%g million keys", float64(r.scaleKeys)/1e6)
 	for range r.rounds {
 		if err := r.scaleOnce(ctx, c, work); err != nil {
 			return err

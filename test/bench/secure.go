@@ -22,8 +22,6 @@ const withoutTLS = "without TLS"
 // in turn, since the difference is smaller than that of this minute and the next on most
 // machines.
 func measureSecure(ctx context.Context, r *run) error {
-	c := newContest("secure")
-	works := slices.Concat(threeSets, []rate{deepSet}, threeGets[:1])
 	secure, err := r.startSecure(ctx)
 	if err != nil {
 		return err
@@ -34,20 +32,25 @@ func measureSecure(ctx context.Context, r *run) error {
 		return err
 	}
 	defer open.stop()
-	if err := errors.Join(r.fill(ctx, secure), r.fill(ctx, open)); err != nil {
+	return r.compareClusters(ctx, newContest("secure"), secure, open, withoutTLS)
+}
+
+// compareClusters measures the throughput and CPU time of two running clusters, alternating between them.
+func (r *run) compareClusters(ctx context.Context, c *contest, subject, baseline server, baselineName string) error {
+	if err := errors.Join(r.fill(ctx, subject), r.fill(ctx, baseline)); err != nil {
 		return err
 	}
-	for _, w := range works {
+	for _, w := range slices.Concat(threeSets, []rate{deepSet}, threeGets[:1]) {
 		for round := range r.rounds {
 			err := inTurn(round,
-				func() error { return r.measureCost(ctx, c, ringkv, secure, w) },
-				func() error { return r.measureCost(ctx, c, withoutTLS, open, w) })
+				func() error { return r.measureCost(ctx, c, ringkv, subject, w) },
+				func() error { return r.measureCost(ctx, c, baselineName, baseline, w) })
 			if err != nil {
 				return err
 			}
 		}
-		c.add(r.results, comparison{Work: w.work, Unit: "/s", Peer: withoutTLS}, w.work)
-		c.add(r.results, comparison{Work: w.work + cost, Unit: microseconds, Peer: withoutTLS}, w.work+cost)
+		c.add(r.results, comparison{Work: w.work, Unit: "/s", Peer: baselineName}, w.work)
+		c.add(r.results, comparison{Work: w.work + cost, Unit: microseconds, Peer: baselineName}, w.work+cost)
 	}
 	return nil
 }
@@ -55,7 +58,7 @@ func measureSecure(ctx context.Context, r *run) error {
 // cost is added to the name of a work for the processor time that all nodes take for a command.
 // It says more than the rate where others use the machine.
 const (
-	cost         = ", processor time each"
+	cost         = ", CPU time per command"
 	microseconds = "µs"
 )
 

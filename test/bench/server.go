@@ -77,9 +77,6 @@ type redisServer struct {
 	address string
 }
 
-// debianRedis is the program of the one-node peer.
-const debianRedis = "redis-server"
-
 // startRedis starts a redis-server on dir with an append-only file that is synced as
 // named: always or everysec. It may still be loading.
 func startRedis(program, dir, appendfsync string, more ...string) (*redisServer, error) {
@@ -102,7 +99,7 @@ func (r *run) startEmptyRedis(ctx context.Context, appendfsync string) (*redisSe
 	if err != nil {
 		return nil, err
 	}
-	s, err := startRedis(debianRedis, dir, appendfsync)
+	s, err := startRedis(r.redis, dir, appendfsync)
 	if err != nil {
 		return nil, err
 	}

@@ -23,7 +23,7 @@ const calmPieces = 4
 func measureSplits(ctx context.Context, r *run) error {
 	c := newContest(splits)
 	for _, keys := range []int{keys, r.scaleKeys} {
-		work := fmt.Sprintf("%g M keys", float64(keys)/1e6)
+		work := fmt.Sprintf("%g million keys", float64(keys)/1e6)
 		for range r.rounds {
 			if err := r.splitOnce(ctx, c, work, keys); err != nil {
 				return err

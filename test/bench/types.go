@@ -46,7 +46,7 @@ func (w *typeWork) title(pipeline int, copies string) string {
 }
 
 // threeCopies ends the titles of what three nodes do.
-const threeCopies = ", three copies"
+const threeCopies = ", three replicas"
 
 // inThreeShapes measures in each round one node of ringkv, three that keep three copies, and a redis-server. What
 // measures stops the server.
@@ -83,7 +83,7 @@ func addShapes[W any, P interface {
 	for _, copies := range []string{"", threeCopies} {
 		note := ""
 		if copies != "" {
-			note = "Redis keeps one copy"
+			note = "Redis is not replicated"
 		}
 		for _, pipeline := range typePipelines {
 			for i := range works {
@@ -159,7 +159,7 @@ func filled(name string, element ...string) typedCommand {
 func (r *run) measureSmallCollections(ctx context.Context, c *contest) error {
 	n := min(1_000_000, r.most)
 	for _, kind := range smallCollections {
-		work := fmt.Sprintf("%g M %s of 16 bytes", float64(n)/1e6, kind.name)
+		work := fmt.Sprintf("%g million %s of 16 bytes", float64(n)/1e6, kind.name)
 		for system, start := range r.starters(ctx) {
 			s, err := start()
 			if err != nil {
