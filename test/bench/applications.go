@@ -11,15 +11,15 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// applications is the group of what programs made for Redis send beside simple commands.
+// applications is the group of scripts, streams, pub/sub and transactions.
 const applications = "applications"
 
-// applicationWork is a command of theirs.
+// applicationWork is a workload of that group.
 type applicationWork struct {
 	name    string
 	command typedCommand
-	heard   bool // by an audience
-	single  bool // not in pipelines: each goes through several rounds of the log
+	heard   bool // needs subscribers
+	single  bool // not pipelined, because each command needs several log entries
 }
 
 var applicationWorks = []applicationWork{
@@ -33,7 +33,7 @@ func (w *applicationWork) title(pipeline int, copies string) string {
 	return fmt.Sprintf("%s, pipeline %d%s", w.name, pipeline, copies)
 }
 
-// measureApplications: one node, and three that keep three copies, beside one redis-server.
+// measureApplications compares one node, and three nodes with three replicas, with one redis-server.
 func measureApplications(ctx context.Context, r *run) error {
 	c := newContest(applications)
 	if err := r.inThreeShapes(ctx, func(system string, s server, copies string) error { return r.onApplications(ctx, c, system, s, copies) }); err != nil {
@@ -67,13 +67,13 @@ func (r *run) onApplications(ctx context.Context, c *contest, system string, s s
 	return nil
 }
 
-// channel is where messages go, to this many.
+// The pub/sub channel and its number of subscribers.
 const (
 	channel     = "news"
 	subscribers = 100
 )
 
-// heardLoad is goLoad with an audience. A message that a subscriber did not get is an error.
+// heardLoad is goLoad with subscribers. A lost message is an error.
 func (r *run) heardLoad(ctx context.Context, s server, o bench.Options, fill bool, command ...string) (*bench.Result, error) {
 	heard := make([]atomic.Uint64, subscribers)
 	for i := range heard {

@@ -13,8 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// What is backed up: 300 MB in three copies. The clients ask for less than the store can give, as
-// they do of one that people rely on.
+// The data set is 300 MB with three replicas. Clients use only part of the maximum throughput, as in production.
 const (
 	backedUpKeys  = 300_000
 	backedUpValue = 1000
@@ -25,7 +24,7 @@ const (
 	perMinute     = "GB/min"
 )
 
-// The works of the group.
+// The workloads of the group.
 const (
 	backupRate  = "Backup of three nodes under load"
 	restoreRate = "Restore into three new nodes, from startup until ready"
@@ -33,7 +32,7 @@ const (
 	besideWorst = "Slowest write during a backup"
 )
 
-// measureBackups: a backup while clients go on, what they notice, and a restore of it.
+// measureBackups measures a backup under load, its effect on clients, and a restore.
 func measureBackups(ctx context.Context, r *run) error {
 	c := newContest("backups")
 	for range r.rounds {
@@ -51,7 +50,7 @@ func measureBackups(ctx context.Context, r *run) error {
 }
 
 func (r *run) backUpAndRestore(ctx context.Context, c *contest) error {
-	// In memory: a bucket does not lie on the disk of the nodes' logs.
+	// The backup goes to memory, because a real bucket does not share a disk with the logs.
 	dir, err := os.MkdirTemp("/dev/shm", "ringkv-backups-")
 	if err != nil {
 		return err

@@ -16,18 +16,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// bare is the least that a store can do for the same promise: it takes commands from
-// connections, writes what came together to a file, syncs that, has two others do the same,
-// and answers when one of them has. It finds no key, keeps no state and elects nobody. All
-// that is done by one thread: with a second one for the file it reached two thirds on two
-// processors. What it reaches on a machine nothing that does more can pass.
+// bare is a minimal server with the same durability as ringkv. It reads commands from its connections, writes each
+// batch to a file, syncs it, sends it to two followers, and replies when one of them has synced it too. It has no
+// index, state or elections, so its throughput is an upper bound for the machine. It uses one thread: with a second one
+// for the file, it reached only two thirds of the throughput on two CPUs.
 //
-// This program is each of its processes when its first argument is bareCommand, the second
-// the address, the third the folder, and the rest, for the one that clients ask, the
-// addresses of the others.
+// This program acts as one of its processes when the arguments are bareCommand, the address, the directory and, for the
+// leader, the addresses of the followers.
 const bareCommand = "bare"
 
-// bareServer are its processes; clients ask the first.
+// bareServer is the set of processes. Clients connect to the first.
 type bareServer struct {
 	processes []*process
 	address   string
@@ -58,7 +56,7 @@ func (r *run) startBare(ctx context.Context, copies int) (*bareServer, error) {
 	}
 	if err != nil {
 		s.stop()
-		return nil, fmt.Errorf("the bare system calls do not serve, see %s: %w", dir, err)
+		return nil, fmt.Errorf("the minimal server did not start, see %s: %w", dir, err)
 	}
 	return s, nil
 }
@@ -86,7 +84,7 @@ func (s *bareServer) stop() {
 	}
 }
 
-// serveBare is a process of bare. It ends with an error only.
+// serveBare runs one process. It returns only on an error.
 func serveBare(address, dir string, others []string) error {
 	l := &bareLoop{conns: map[int32]*bareConn{}}
 	if err := l.log.open(dir, others); err != nil {
@@ -113,8 +111,7 @@ type bareLoop struct {
 	conns map[int32]*bareConn // by socket; guarded by mu
 }
 
-// bareConn is a client, or the process that clients ask. Its socket is also known to Go's
-// poller, which is told to leave it alone.
+// bareConn is a connection from a client or the leader. Its socket is detached from Go's poller.
 type bareConn struct {
 	socket  int
 	in, out []byte
@@ -154,7 +151,7 @@ func socketOf(conn net.Conn) (int, error) {
 	return unix.Dup(int(file.Fd()))
 }
 
-// run is the thread that does all.
+// run is the event loop.
 func (l *bareLoop) run() error {
 	events := make([]unix.EpollEvent, 256)
 	var batch []byte
@@ -194,21 +191,20 @@ func (l *bareLoop) run() error {
 	}
 }
 
-// answer sends what there is to say. Clients take it at once: they wait for it.
+// answer sends the pending replies. It does not block, because clients are waiting to read them.
 func (c *bareConn) answer() {
 	if len(c.out) > 0 {
-		_, _ = unix.Write(c.socket, c.out) // who has gone is noticed by the next read
+		_, _ = unix.Write(c.socket, c.out) // the next read detects a closed connection
 		c.out = c.out[:0]
 	}
 }
 
-// fromLeader begins what the first process sends to the others: then come length (4 bytes)
-// and content of a batch.
+// fromLeader starts a batch from the leader. The length (4 bytes) and the content follow.
 const fromLeader = '.'
 
 var bareValue = append(append([]byte("$"+strconv.Itoa(valueBytes)+"\r\n"), make([]byte, valueBytes)...), "\r\n"...)
 
-// read appends to the batch what a connection wants kept, and notes what to answer.
+// read appends a connection's writes to the batch, and queues their replies.
 func (c *bareConn) read(batch []byte) ([]byte, error) {
 	n, err := unix.Read(c.socket, c.in[len(c.in):cap(c.in)])
 	if err != nil {
@@ -245,8 +241,8 @@ func (c *bareConn) read(batch []byte) ([]byte, error) {
 	return batch, nil
 }
 
-// commandSize returns how long the command is with which b begins, or more than b has, and
-// whether it is to be kept, as anything but GET is.
+// commandSize returns the length of the first command in b, or more than len(b) if it is incomplete, and whether it
+// must be logged. All commands except GET must be.
 func commandSize(b []byte) (size int, kept bool) {
 	if b[0] == fromLeader {
 		if len(b) < 5 {
@@ -277,19 +273,18 @@ func commandSize(b []byte) (size int, kept bool) {
 	return size, kept
 }
 
-// bareLog is what a process of bare writes to.
+// bareLog is the log of one process.
 type bareLog struct {
 	file   *os.File
 	offset int64
 	others []net.Conn
-	number int // of the batch under way
-	heard  int // number of the newest batch that one of the others has kept; guarded by mu
+	number int // of the current batch
+	heard  int // the latest batch that a follower has synced; guarded by mu
 	mu     sync.Mutex
 	news   *sync.Cond // of heard, on mu
 }
 
-// bareBytes is how much of the file is written before it begins again at its start: no
-// sync has to wait for new blocks.
+// bareBytes is the size at which the file wraps around, so that no sync has to allocate blocks.
 const bareBytes = 64 << 20
 
 func (l *bareLog) open(dir string, others []string) (err error) {
@@ -313,7 +308,7 @@ func (l *bareLog) open(dir string, others []string) (err error) {
 	return l.file.Sync()
 }
 
-// hear takes the answers of another process, a byte for each batch.
+// hear reads a follower's acknowledgments: one byte per batch.
 func (l *bareLog) hear(conn net.Conn) {
 	b := make([]byte, 1<<10)
 	for kept := 0; ; {
@@ -329,7 +324,7 @@ func (l *bareLog) hear(conn net.Conn) {
 	}
 }
 
-// keep returns when a batch is on the disk here and, if there are others, at one of them.
+// keep returns when a batch is on disk locally and on one follower, if there are any.
 func (l *bareLog) keep(batch []byte) error {
 	l.number++
 	if len(l.others) > 0 {

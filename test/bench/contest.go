@@ -15,13 +15,13 @@ const (
 	etcdThree     = "etcd, three members"
 )
 
-// contest collects what several systems did with the same works.
+// contest collects the results of several systems for the same workloads.
 type contest struct {
 	group string
-	// subject is whose values stand first in the rows.
+	// subject is the system that is compared with the others.
 	subject string
 	began   time.Time
-	values  map[string]map[string][]float64 // by system, by work, a value a round
+	values  map[string]map[string][]float64 // by system and workload; one value per round
 }
 
 func newContest(group string) *contest {
@@ -37,11 +37,10 @@ func (c *contest) note(system, work, unit string, value float64) {
 	fmt.Printf("%5.0fs  %-28s %-52s %s\n", time.Since(c.began).Seconds(), system, work, quantity(value, unit))
 }
 
-// ringkv is the name of what is measured.
+// ringkv is the default subject.
 const ringkv = "ringkv"
 
-// add makes a row of the subject's values for a work and of the peer's for what
-// corresponds to it, which may have another name there.
+// add creates a row from the subject's values for a workload and the peer's values for theirWork.
 func (c *contest) add(to *results, row comparison, theirWork string) {
 	row.Group, row.Ours = cmp.Or(row.Group, c.group), c.values[c.subject][row.Work]
 	if row.Peer != "" {
@@ -52,8 +51,7 @@ func (c *contest) add(to *results, row comparison, theirWork string) {
 	}
 }
 
-// inTurn calls all parts, in each round beginning with another one, so that none is
-// always the first.
+// inTurn calls all parts, starting with a different one in each round.
 func inTurn(round int, parts ...func() error) error {
 	for i := range parts {
 		if err := parts[(round+i)%len(parts)](); err != nil {
@@ -72,8 +70,8 @@ type rate struct {
 	asks        asked
 }
 
-// measure runs the load for the time and notes the rate and the p99 as a work of its
-// own. Any failed command is an error: a rate with failures says nothing.
+// measure runs the load and records its throughput, p50 and p99. A failed command is an error, because it would make
+// the throughput meaningless.
 func (r *run) measure(ctx context.Context, c *contest, system string, s server, w rate) error {
 	o := order(s.addresses(), w.connections)
 	if ours, ok := s.(*ringkvServer); ok && w.asks != anyNode {
@@ -100,7 +98,7 @@ func (r *run) measure(ctx context.Context, c *contest, system string, s server, 
 	return nil
 }
 
-// What is added to the name of a work for its times.
+// Suffixes of the workload names for latencies.
 const (
 	medianTime = ", p50"
 	slowest    = ", p99"

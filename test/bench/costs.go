@@ -16,11 +16,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// costs is the group of what a command takes, as it can be counted: a machine that has other work
-// as well changes that far less than any rate.
+// costs is the group that counts resources per command. Other load on the machine affects these counts far less than
+// throughput.
 const costs = "costs"
 
-// costWorks write a number of commands each. What a single client writes costs most, as nothing is shared.
+// costWorks each write a fixed number of commands. A single client is the most expensive case, because nothing is
+// batched.
 var costWorks = []struct {
 	rate
 	commands uint64
@@ -30,17 +31,17 @@ var costWorks = []struct {
 	{rate{work: "SET, 50 connections, pipeline 16", connections: 50, pipeline: 16}, 200_000},
 }
 
-// What is counted of a work, for a command.
+// Suffixes of the workload names for the counts per command.
 const (
 	calls    = ", system calls per command"
 	switches = ", context switches per command"
 )
 
-// otherBuild is the name of the kvnode that the flag beside names.
+// otherBuild is the name of the kvnode given with -beside.
 const otherBuild = "the other build"
 
-// measureCosts counts what three nodes that keep three copies need for a command, beside the bare system
-// calls. All run all the time and are asked in turn.
+// measureCosts compares the cost of a write on three nodes with three replicas and on the minimal server. All servers
+// run throughout, and are measured in turn.
 func measureCosts(ctx context.Context, r *run) error {
 	c := newContest(costs)
 	type contestant struct {
@@ -86,8 +87,7 @@ func measureCosts(ctx context.Context, r *run) error {
 	return nil
 }
 
-// countCosts has a server execute commands twice: to see what they cost, and to count its system calls,
-// which takes time as well.
+// countCosts runs the commands twice, because counting system calls would distort the other costs.
 func (r *run) countCosts(ctx context.Context, c *contest, system string, s server, w rate, commands uint64) error {
 	o := order(s.addresses(), w.connections)
 	o.Pipeline, o.Count = max(w.pipeline, 1), commands
@@ -110,7 +110,7 @@ func (r *run) countCosts(ctx context.Context, c *contest, system string, s serve
 	c.note(system, w.work+switches, "", each(float64(switchedThen-switched)))
 	n, err := countSystemCalls(ctx, pids, func() error { return noneFailed(r.goLoad(ctx, s, o, false)) })
 	if errors.Is(err, errNotCounted) {
-		fmt.Println(err) // the rest is worth having
+		fmt.Println(err) // the other counts are still useful
 		return nil
 	}
 	if err == nil {
@@ -119,7 +119,7 @@ func (r *run) countCosts(ctx context.Context, c *contest, system string, s serve
 	return err
 }
 
-// contextSwitches returns how often threads of processes have left a processor so far.
+// contextSwitches returns the total context switches of the processes' threads.
 func contextSwitches(pids []int) (sum int, err error) {
 	for _, pid := range pids {
 		threads, err := filepath.Glob(filepath.Join("/proc", strconv.Itoa(pid), "task", "*", "status"))
@@ -148,11 +148,10 @@ func contextSwitches(pids []int) (sum int, err error) {
 	return sum, nil
 }
 
-// errNotCounted means that perf is not there, or may not look.
+// errNotCounted means that perf is missing or lacks permission.
 var errNotCounted = errors.New("system calls are not counted")
 
-// countSystemCalls returns how many system calls processes make while work is done. It takes perf, and the
-// right to use it.
+// countSystemCalls uses perf to count the system calls of the processes while work runs.
 func countSystemCalls(ctx context.Context, pids []int, work func() error) (float64, error) {
 	ids := strings.Trim(strings.Join(strings.Fields(fmt.Sprint(pids)), ","), "[]")
 	perf := exec.CommandContext(ctx, "perf", "stat", "-x,", "-e", "raw_syscalls:sys_enter", "-p", ids)

@@ -12,7 +12,7 @@ func TestContextSwitchesAreCounted(t *testing.T) {
 	own := []int{os.Getpid()}
 	before, err := contextSwitches(own)
 	require.NoError(t, err)
-	require.Eventually(t, func() bool { // which waits, so that threads leave their processors
+	require.Eventually(t, func() bool { // waiting causes context switches
 		after, err := contextSwitches(own)
 		return err == nil && after > before
 	}, time.Minute, time.Millisecond)

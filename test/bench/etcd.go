@@ -67,5 +67,5 @@ func (s *etcdServer) leader(ctx context.Context) (int, error) {
 			return i, nil
 		}
 	}
-	return 0, fmt.Errorf("no member of etcd leads")
+	return 0, fmt.Errorf("etcd has no leader")
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// The closed loop of faults: few clients, so that their gaps are the store's.
+// The closed-loop load during faults. It has few clients, so that they do not delay each other.
 const (
 	faultConnections = 24
 	faultBefore      = 700 * time.Millisecond // from the start of the load to the fault
@@ -34,13 +34,13 @@ func (r *run) underFault(ctx context.Context, s server, addresses []string, d ti
 	return out.result, cmp.Or(err, out.err)
 }
 
-// busiest is the node that leads most.
+// busiest returns the node that leads the most partitions.
 func (s *ringkvServer) busiest() localcluster.Node {
 	return slices.MaxFunc(s.nodes(), func(a, b localcluster.Node) int { return cmp.Compare(a.Leaders, b.Leaders) })
 }
 
-// measureKills: kill -9 of the node that leads most partitions, and of etcd's leader,
-// under load. The longest time that any client was without an answer counts.
+// measureKills kills ringkv's busiest node and etcd's leader with SIGKILL under load, and records the longest time that
+// any client waited for a reply.
 func measureKills(ctx context.Context, r *run) error {
 	c := newContest("kills")
 	work := fmt.Sprintf("Longest pause seen by any of %d clients", faultConnections)
@@ -106,9 +106,9 @@ func (s *etcdServer) whole(ctx context.Context) error {
 	return nil
 }
 
-// measureDrain: SIGTERM, as Kubernetes sends it, to the node that leads most. Its own
-// clients lose their connections and turn to another node; in Kubernetes a Service has
-// sent new ones elsewhere by then. All others should notice nothing.
+// measureDrain sends SIGTERM to the busiest node, as Kubernetes does. That node's clients lose their connections and
+// switch to another node; in Kubernetes, the Service would already route new connections elsewhere. Other clients
+// should be unaffected.
 func measureDrain(ctx context.Context, r *run) error {
 	c := newContest("drain")
 	s, err := r.startRingkv(ctx, 3, 3, 0)
@@ -157,7 +157,7 @@ func measureDrain(ctx context.Context, r *run) error {
 	return nil
 }
 
-// The works of graceful stops.
+// The workloads of graceful restarts.
 const (
 	ofOthers       = "Shutdown, clients of the other nodes"
 	ofAll          = "Shutdown, clients of all nodes"

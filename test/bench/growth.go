@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// series is how something grows: one line of a chart.
+// series is one line of a growth chart.
 type series struct {
 	Chart string  `json:"chart"` // its name; with Line, the identity
 	Line  string  `json:"line"`
-	X     string  `json:"x"` // what grows
+	X     string  `json:"x"` // the label of the x axis
 	Unit  string  `json:"unit"`
 	At    []point `json:"at"`
 	// Commit of ringkv.
@@ -23,7 +23,7 @@ type point struct {
 	Y float64 `json:"y"`
 }
 
-// noteSeries adds a point to a line, which begins anew with the first one of a run.
+// noteSeries adds a point to a line. The first point of a run replaces the line.
 func (r *run) noteSeries(chart, line, x, unit string, at point) {
 	fmt.Printf("       %-12s %-20s %12.0f %-14s %s\n", chart, line, at.X, x, quantity(at.Y, unit))
 	all := &r.results.Series
@@ -40,7 +40,7 @@ func (r *run) noteSeries(chart, line, x, unit string, at point) {
 	s.At = append(s.At, at)
 }
 
-// measureGrowth: what becomes of the rates as one thing grows and all others stay.
+// measureGrowth measures throughput while varying one parameter at a time.
 func measureGrowth(ctx context.Context, r *run) error {
 	r.begun = map[string]bool{}
 	for _, grow := range []func(context.Context) error{r.growKeys, r.growValues, r.growPartitions, r.growConnections, r.growNodes} {
@@ -51,7 +51,7 @@ func measureGrowth(ctx context.Context, r *run) error {
 	return nil
 }
 
-// growing is what is asked of a store while something grows.
+// growing is the load for one point.
 type growing struct {
 	connections, pipeline, keys, valueBytes int
 }
@@ -103,7 +103,7 @@ func (r *run) growKeys(ctx context.Context) error {
 	return nil
 }
 
-// mostValues bounds the memory that large values take in each copy.
+// mostValues bounds the memory that large values take in each replica.
 const mostValues = 256 << 20
 
 func (r *run) growValues(ctx context.Context) error {
@@ -139,7 +139,7 @@ func (r *run) growPartitions(ctx context.Context) error {
 	return nil
 }
 
-// idleOf notes what the busiest node takes with nobody asking.
+// idleOf records the CPU usage of the busiest node without load.
 func (r *run) idleOf(s *ringkvServer, partitions int) error {
 	used, err := idle(s)
 	if err != nil {

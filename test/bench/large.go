@@ -19,7 +19,7 @@ import (
 // large is the group of single collections with millions of elements.
 const large = "large"
 
-// The words of a largeKind that stand for others, besides those of a typedCommand.
+// Placeholders in the commands of a largeKind, in addition to those of a typedCommand.
 const (
 	keyWord   = "KEY"
 	indexWord = "INDEX" // of any element but the last ten
@@ -28,7 +28,7 @@ const (
 	nearWord  = "NEAR"  // a score, near those of the elements that are added together: that fills a sorted set sooner
 )
 
-// largeWord returns what a word stands for where element number i of n is meant. Elements have 16 bytes.
+// largeWord expands a placeholder for element i of n. Elements are 16 bytes long.
 func largeWord(word, key string, i, n int) string {
 	switch word {
 	case keyWord:
@@ -52,13 +52,12 @@ func largeWord(word, key string, i, n int) string {
 	return word
 }
 
-// largeKind is a type of which one collection is made with as many elements as are asked for, and one with
-// smallSize.
+// largeKind is a data type. It is measured with one large collection and one of smallSize elements.
 type largeKind struct {
 	name string
 	add  string   // the command that adds elements
 	each []string // the words of one
-	// works are what is measured: lines of commands that leave the collection as large as it was.
+	// works are the workloads: command sequences that leave the collection's size unchanged.
 	works []string
 }
 
@@ -100,8 +99,8 @@ func appendLine(dst []byte, line, key string, i, n int) []byte {
 	return dst
 }
 
-// measureLarge: what commands take with one collection of ten million elements, beside one of ten thousand and
-// beside Redis, and the memory of such a collection.
+// measureLarge measures the CPU time of commands on a collection of ten million elements, compared with one of ten
+// thousand and with Redis, and the memory of such a collection.
 func measureLarge(ctx context.Context, r *run) error {
 	c := newContest(large)
 	for _, k := range largeKinds {
@@ -115,7 +114,7 @@ func measureLarge(ctx context.Context, r *run) error {
 	return nil
 }
 
-// measureLargeKind has both systems run all the time and asks them in turn.
+// measureLargeKind runs both systems throughout, and measures them in turn.
 func (r *run) measureLargeKind(ctx context.Context, c *contest, k *largeKind) error {
 	ours, err := r.startRingkv(ctx, 1, 1, 0)
 	if err != nil {
@@ -150,7 +149,7 @@ type largeSystem struct {
 	server
 }
 
-// compareLarge measures the memory of the systems, and then in turn what commands take.
+// compareLarge measures the memory of the systems, and then the CPU time of each workload.
 func (r *run) compareLarge(ctx context.Context, c *contest, k *largeKind, systems []largeSystem) error {
 	memory := fmt.Sprintf("memory of a process with one %s of %s", k.name, millions(r.most))
 	for _, s := range systems {
@@ -171,7 +170,7 @@ func (r *run) compareLarge(ctx context.Context, c *contest, k *largeKind, system
 		growth := title + ", beside one of " + units.Count(smallSize)
 		title += cost
 		for round := range r.rounds {
-			for _, s := range systems { // a snapshot that the writes before have caused is not part of this
+			for _, s := range systems { // exclude snapshots that earlier writes triggered
 				if err := calm(ctx, s); err != nil {
 					return err
 				}
@@ -207,8 +206,7 @@ const (
 
 func millions(n int) string { return fmt.Sprintf("%g M", float64(n)/1e6) }
 
-// startRedisThatKeepsItsLog starts a server that does not write its log anew: the copy of itself that does so
-// would be measured, too.
+// startRedisThatKeepsItsLog starts a server without AOF rewrites, whose forked process would distort the results.
 func (r *run) startRedisThatKeepsItsLog(ctx context.Context) (*redisServer, error) {
 	s, err := r.startEmptyRedis(ctx, "always")
 	if err != nil {
@@ -226,7 +224,7 @@ func (r *run) startRedisThatKeepsItsLog(ctx context.Context) (*redisServer, erro
 	return s, nil
 }
 
-// calm waits until a store has done with what it was told, a minute at most: snapshots take their time.
+// calm waits up to a minute for a store to finish background work, such as snapshots.
 func calm(ctx context.Context, s server) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -250,10 +248,10 @@ const (
 	inOne      = 1000 // elements a command adds
 	atOnce     = 8    // commands
 	fillNews   = 5 * time.Second
-	mostSilent = time.Minute // while an answer is awaited
+	mostSilent = time.Minute // the timeout for a reply
 )
 
-// make adds n elements to a collection, and tells how far it is.
+// make adds n elements to a collection, and reports its progress.
 func (k *largeKind) make(ctx context.Context, s server, key string, n int) error {
 	var added atomic.Int64
 	news := time.NewTicker(fillNews)
@@ -297,15 +295,15 @@ func (k *largeKind) make(ctx context.Context, s server, key string, n int) error
 	return err
 }
 
-// How the time of a command is measured: in pipelines that are made before.
+// Commands are timed in pipelines that are built in advance.
 const (
 	askers     = 50
 	inPipeline = 16
 	pipelines  = 80 // of each connection
 )
 
-// timeOf returns how many microseconds of processor time a store takes for each command of a line, about any
-// elements, all of the process's: what else the machine does changes that least.
+// timeOf returns the process's CPU time per command, in microseconds, for random elements. Other load on the machine
+// affects CPU time less than throughput.
 func (r *run) timeOf(ctx context.Context, s server, line, key string, n int) (float64, error) {
 	commands := 1 + strings.Count(line, ";")
 	prepared := make([][]byte, askers*pipelines)
@@ -333,7 +331,7 @@ func (r *run) timeOf(ctx context.Context, s server, line, key string, n int) (fl
 	return float64((after - before).Microseconds()) / float64(answered.Load()), errors.Join(err, err2)
 }
 
-// together calls f with so many connections at once, and returns the first error.
+// together calls f concurrently on several connections, and returns the first error.
 func together(ctx context.Context, s server, connections int, f func(part int, conn *respclient.Conn) error) error {
 	var all errgroup.Group
 	for part := range connections {

@@ -15,21 +15,20 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/bench"
 )
 
-// loadCommand as the first argument makes this program the one that bench.Serve
-// describes, with Redis as what is measured. A typedCommand may follow.
+// With loadCommand as its first argument, this program is the load generator of bench.Serve for the Redis protocol. A
+// typedCommand may follow.
 const loadCommand = "load"
 
 // valueBytes is the length of values in all rates.
 const valueBytes = 256
 
-// The keys of rates: of those that redis-benchmark measures, and of those with etcd.
+// The numbers of keys for redis-benchmark, and for comparisons with etcd.
 const (
 	manyKeys = 100_000
 	keys     = 20_000
 )
 
-// clientTimeout is how long any client waits for an answer before it turns to
-// another server.
+// clientTimeout is how long a client waits for a reply before it switches to another server.
 const clientTimeout = time.Second
 
 // serveLoad is what this program does after loadCommand.
@@ -49,8 +48,8 @@ func order(addresses []string, connections int) bench.Options {
 	}
 }
 
-// goLoad runs the load in a process of its own: for etcd the one with its client,
-// for all others this program's, which may send a typedCommand.
+// goLoad runs the load in a separate process: test/bench/etcd for etcd, and otherwise this program, which can send a
+// typedCommand.
 func (r *run) goLoad(ctx context.Context, s server, o bench.Options, fill bool, command ...string) (*bench.Result, error) {
 	program, args := "", append([]string{loadCommand}, command...)
 	if _, ok := s.(*etcdServer); ok {
@@ -86,7 +85,7 @@ type loaded struct {
 	err    error
 }
 
-// inBackground starts the load and returns where its end is told.
+// inBackground starts the load and returns a channel for its result.
 func (r *run) inBackground(ctx context.Context, s server, o bench.Options) <-chan loaded {
 	done := make(chan loaded, 1)
 	go func() {
@@ -121,12 +120,11 @@ type redisLoad struct {
 	valueBytes  int
 }
 
-// probe is how many commands find out how many fill the time.
+// probe is the number of commands in the calibration run.
 const probe = 20_000
 
-// benchmark runs redis-benchmark for about the time and returns commands a second
-// and the p99 in milliseconds. The program counts commands, not time: a short run
-// says how many.
+// benchmark runs redis-benchmark for about the given time, and returns the throughput and the p99 in milliseconds.
+// redis-benchmark takes a number of commands, not a duration, so a short run calibrates that number.
 func (l redisLoad) benchmark(ctx context.Context, address string, about time.Duration) (rate, p99 float64, err error) {
 	if rate, _, err = l.count(ctx, address, probe); err != nil {
 		return 0, 0, err
@@ -149,14 +147,14 @@ func (l redisLoad) count(ctx context.Context, address string, n int) (rate, p99 
 	return parseBenchmark(out)
 }
 
-// parseBenchmark reads what redis-benchmark --csv prints: a head and a line.
+// parseBenchmark reads the output of redis-benchmark --csv: a header and one row.
 func parseBenchmark(out []byte) (rate, p99 float64, err error) {
 	lines, err := csv.NewReader(bytes.NewReader(out)).ReadAll()
 	if err != nil {
 		return 0, 0, fmt.Errorf("redis-benchmark printed %q: %w", out, err)
 	}
 	if len(lines) != 2 {
-		return 0, 0, fmt.Errorf("redis-benchmark printed %q: want a head and a line", out)
+		return 0, 0, fmt.Errorf("redis-benchmark printed %q: want a header and one row", out)
 	}
 	for i, name := range lines[0] {
 		switch name {

@@ -106,7 +106,7 @@ func field(line, prefix string) string {
 	return ""
 }
 
-// syncLatency measures what every acknowledged write has to wait for at least.
+// syncLatency measures fdatasync, which is a lower bound for the latency of a write.
 func syncLatency(dir string) (p50, p99 time.Duration, err error) {
 	name := filepath.Join(dir, "sync")
 	f, err := os.Create(name)
@@ -116,7 +116,7 @@ func syncLatency(dir string) (p50, p99 time.Duration, err error) {
 	defer os.Remove(name)
 	defer f.Close()
 	const times, size = 500, 4 << 10
-	// Written before, as the peers' logs are: what is measured is not the growth.
+	// Preallocate the file, as the stores do with their logs.
 	if _, err := f.Write(make([]byte, times*size)); err != nil {
 		return 0, 0, err
 	}

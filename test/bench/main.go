@@ -24,15 +24,15 @@ type settings struct {
 	kills  int
 	keys   int
 	most   int
-	// scaleKeys is how many keys the cluster has that splits, or gets more nodes.
+	// scaleKeys is the number of keys in the splits and scale groups.
 	scaleKeys int
-	// collection is the only type of which the group large makes collections; empty: all.
+	// collection limits the large group to one type; empty means all.
 	collection string
 
 	kvnode, etcd, etcdLoad string // binaries
 	redis, valkey          string // binaries
-	beside                 string // another build of kvnode
-	partitions             int    // 0: as many as a new cluster has
+	beside                 string // a second kvnode binary
+	partitions             int    // 0 means the default
 	dir                    string // data and logs; on the disk that is to be measured
 	docs                   string // the manual's directory
 }

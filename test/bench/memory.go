@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// smallValue is the length of values where what counts is the number of keys, which
-// have 16 bytes.
+// smallValue is the value size in measurements that depend on the number of keys. Keys are 16 bytes long.
 const smallValue = 64
 
 // smallKeys fills a server with that many keys, by SET or a typedCommand.
@@ -19,10 +18,10 @@ func (r *run) smallKeys(ctx context.Context, s server, n int, command ...string)
 	return err
 }
 
-// settle is how long a store has for its housekeeping before its memory is looked at.
+// settle is the time allowed for background work before memory is measured.
 const settle = 5 * time.Second
 
-// bytesPerKey returns what a server of one process has in memory for each of its keys.
+// bytesPerKey returns the resident memory of a single-process server, divided by the number of keys.
 func bytesPerKey(s server, keys int) (float64, error) {
 	time.Sleep(settle)
 	pids, err := s.pids()
@@ -33,8 +32,8 @@ func bytesPerKey(s server, keys int) (float64, error) {
 	return float64(bytes) / float64(keys), err
 }
 
-// starters start one ringkv node and one redis-server, for what is about the number
-// of keys. Redis syncs once a second there: it writes faster, and holds the same.
+// starters start one ringkv node and one redis-server. Redis syncs once per second here, which fills it faster and does
+// not affect its memory.
 func (r *run) starters(ctx context.Context) map[string]func() (server, error) {
 	return map[string]func() (server, error){
 		ringkv:        func() (server, error) { return r.startRingkv(ctx, 1, 1, 0) },
@@ -42,7 +41,7 @@ func (r *run) starters(ctx context.Context) map[string]func() (server, error) {
 	}
 }
 
-// measureMemory: resident memory by key, all of the process's.
+// measureMemory measures resident memory per key.
 func measureMemory(ctx context.Context, r *run) error {
 	c := newContest("memory")
 	works := map[int]string{}
@@ -83,8 +82,7 @@ func measureMemory(ctx context.Context, r *run) error {
 
 const perKey = "bytes/key"
 
-// measureRestart: from the start of the process until it answers with the last key
-// that was written.
+// measureRestart measures the time from the start of the process until it returns the last key that was written.
 func measureRestart(ctx context.Context, r *run) error {
 	c := newContest("restart")
 	work := fmt.Sprintf("%g million keys, %d-byte values", float64(r.keys)/1e6, smallValue)
@@ -129,7 +127,7 @@ func (r *run) startAgain(s server) (server, error) {
 	return startRedis(r.redis, s.(*redisServer).cmd.Dir, "everysec")
 }
 
-// measureIdle: what a cluster that nobody uses takes of the processor.
+// measureIdle measures the CPU usage of a cluster without load.
 func measureIdle(ctx context.Context, r *run) error {
 	c := newContest("idle")
 	const work = "Busiest of three nodes, 64 partitions"
@@ -165,14 +163,13 @@ func measureIdle(ctx context.Context, r *run) error {
 
 const ofACore = "% of a CPU"
 
-// Before a store counts as idle, and how long it is watched then.
+// The delay before a store counts as idle, and the duration of the measurement.
 const (
 	calmDown  = 5 * time.Second
 	watchIdle = 10 * time.Second
 )
 
-// idle returns what each process of a store that nobody uses takes, in percent of a
-// core.
+// idle returns the usage of each process of an idle store, in percent of a CPU.
 func idle(s server) ([]float64, error) {
 	time.Sleep(calmDown)
 	pids, err := s.pids()

@@ -9,11 +9,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// The open loop of the pauses.
+// The open-loop load for tail latency.
 const (
 	pauseConnections = 200
 	mostRate         = 50_000           // a second
-	ofMaximum        = 0.6              // of what the store takes, if that is less
+	ofMaximum        = 0.6              // of the store's maximum, if that is less
 	pauseTime        = 10 * time.Second // of each measurement
 	scaleTime        = 25 * time.Second // of the one in which nodes are added
 	// pauseKeys give the snapshots of ringkv something to carry. etcd is filled with
@@ -33,7 +33,7 @@ func mixed(s server, connections int) bench.Options {
 	return o
 }
 
-// share fills the store and returns the part of its maximum that it is then asked for.
+// share fills the store and returns the request rate to use: a fraction of its maximum.
 func (r *run) share(ctx context.Context, s server) (float64, error) {
 	o := mixed(s, pauseConnections)
 	if err := r.write(ctx, s, o); err != nil {
@@ -68,11 +68,10 @@ func noneFailed(result *bench.Result, err error) error {
 	return err
 }
 
-// longest is the longest time that any command took from when it was due.
+// longest returns the highest latency, measured from the scheduled send time.
 func longest(r *bench.Result) float64 { return max(r.Reads.Latency.Max, r.Writes.Latency.Max) }
 
-// leastSecond is the part of the asked rate that was answered in the worst second, in
-// percent.
+// leastSecond returns the throughput of the worst second, in percent of the requested rate.
 func leastSecond(r *bench.Result) float64 {
 	least, first := 100.0, r.Options.Warmup.Seconds()+0.9      // what ends earlier is not a whole second
 	for _, s := range r.Timeline[:max(len(r.Timeline)-1, 0)] { // nor is the last one
@@ -90,18 +89,17 @@ var (
 	steadyPause  = pauseWork{"steady"}
 	compactPause = pauseWork{"during snapshots and compaction"}
 	scalePause   = pauseWork{"while 3 nodes become 5"}
-	// fivePause is what five nodes make wait on this machine without anybody coming.
+	// fivePause is the baseline of five nodes without scaling.
 	fivePause = pauseWork{"steady, five nodes"}
 )
 
-// What is added to the name of a work.
+// Suffixes of the workload names.
 const (
 	answered  = ": completed in the worst second"
 	highTimes = ": p99.9"
 )
 
-// measurePauses: commands that come due by a schedule, whatever the store does, timed
-// from when they were due.
+// measurePauses sends commands on a fixed schedule, and measures latency from their scheduled send time.
 func measurePauses(ctx context.Context, r *run) error {
 	c := newContest("pauses")
 	note := func(system string, w pauseWork, result *bench.Result) {
@@ -141,7 +139,7 @@ func measurePauses(ctx context.Context, r *run) error {
 	return err
 }
 
-// ringkvPauses returns the rate, also beside an error of a later part.
+// ringkvPauses returns the request rate, even if a later part fails.
 func (r *run) ringkvPauses(ctx context.Context, note func(string, pauseWork, *bench.Result)) (float64, error) {
 	s, err := r.startRingkv(ctx, 3, 3, 0)
 	if err != nil {
@@ -171,7 +169,7 @@ func (r *run) ringkvPauses(ctx context.Context, note func(string, pauseWork, *be
 	return rate, nil
 }
 
-// steadyAndGrowing measures three nodes, two more that come, and all five.
+// steadyAndGrowing measures three nodes, the addition of two, and all five.
 func (r *run) steadyAndGrowing(ctx context.Context, s *ringkvServer, rate float64, note func(string, pauseWork, *bench.Result)) error {
 	result, err := r.open(ctx, s, rate, pauseTime)
 	if err != nil {
@@ -196,7 +194,7 @@ func (r *run) steadyAndGrowing(ctx context.Context, s *ringkvServer, rate float6
 		return err
 	}
 	if took > scaleTime-3*time.Second {
-		return fmt.Errorf("two nodes needed %s for their share, longer than the load of %s ran", took, scaleTime)
+		return fmt.Errorf("rebalancing took %s, but the load ran for only %s", took, scaleTime)
 	}
 	note(ringkv, scalePause, o.result)
 	if result, err = r.open(ctx, s, rate, pauseTime); err != nil {
@@ -206,7 +204,7 @@ func (r *run) steadyAndGrowing(ctx context.Context, s *ringkvServer, rate float6
 	return nil
 }
 
-// barePauses shows what the machine itself makes wait.
+// barePauses measures the latency that the machine itself causes.
 func (r *run) barePauses(ctx context.Context, rate float64, note func(string, pauseWork, *bench.Result)) error {
 	s, err := r.startBare(ctx, 3)
 	if err != nil {
@@ -220,8 +218,8 @@ func (r *run) barePauses(ctx context.Context, rate float64, note func(string, pa
 	return err
 }
 
-// etcdPauses asks etcd at the same rate, which it may not take, and at a part of its
-// own maximum; and ringkv at that, too.
+// etcdPauses measures etcd at ringkv's rate, which may overload it, and then both stores at a fraction of etcd's
+// maximum.
 func (r *run) etcdPauses(ctx context.Context, rate float64, low pauseWork, note func(string, pauseWork, *bench.Result)) error {
 	etcd, err := r.startEmptyEtcd(ctx)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// process is a server that is not ours.
+// process is a child process.
 type process struct {
 	cmd  *exec.Cmd
 	done chan struct{}
@@ -23,8 +23,8 @@ type process struct {
 // stopGrace is how long a server may take to stop before it is killed.
 const stopGrace = 30 * time.Second
 
-// startProcess runs a program in dir, which is made; its output goes to a file
-// beside it. It is killed should this program die.
+// startProcess creates dir and runs a program in it, with its output in a file next to dir. The child is killed if this
+// program dies.
 func startProcess(dir, name string, args ...string) (*process, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
@@ -98,7 +98,7 @@ func residentBytes(pid int) (int64, error) {
 // ticksPerSecond is USER_HZ, which is 100 wherever Linux runs today.
 const ticksPerSecond = 100
 
-// cpuTime is what a process has used of all cores so far.
+// cpuTime returns the total CPU time of a process.
 func cpuTime(pid int) (time.Duration, error) {
 	b, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
 	if err != nil {

@@ -55,8 +55,7 @@ func (r *run) onFilled(ctx context.Context, c *contest, system string, s server,
 	return nil
 }
 
-// measureOneNode: one node that keeps one copy, beside one redis-server; the client
-// is redis-benchmark for both.
+// measureOneNode compares one node with one redis-server, using redis-benchmark for both.
 func measureOneNode(ctx context.Context, r *run) error {
 	c := newContest("rf1")
 	redis := func(system, appendfsync string) func() error {
@@ -94,7 +93,7 @@ func measureOneNode(ctx context.Context, r *run) error {
 	return nil
 }
 
-// The works of three nodes that keep three copies.
+// The workloads for three nodes with three replicas.
 var (
 	threeSets = []rate{
 		{work: "SET, 50 connections", connections: 50},
@@ -115,13 +114,13 @@ var (
 	deepSet       = rate{work: "SET, 50 connections, pipeline 16", connections: 50, pipeline: 16}
 	deepLeaderSet = rate{work: "SET, 50 connections, pipeline 16, cluster port", connections: 50, pipeline: 16, asks: clusterPort}
 
-	// All of them; the same work has the same place in both.
+	// Corresponding workloads have the same index in both lists.
 	toAnyNode = slices.Concat(threeSets, []rate{deepSet}, threeGets)
 	toLeaders = slices.Concat(threeLeaderSets, []rate{deepLeaderSet}, threeLeaderGets)
 )
 
-// measureThreeNodes: three processes that keep three copies, beside three of etcd and of Valkey; the
-// clients are Go programs of one make. Gets are linearizable.
+// measureThreeNodes compares three nodes with three-process clusters of etcd and Valkey, using the same Go load
+// generator. Reads are linearizable.
 func measureThreeNodes(ctx context.Context, r *run) error {
 	c, round := newContest("rf3"), 0
 	parts := []func() error{
@@ -181,8 +180,8 @@ func measureThreeNodes(ctx context.Context, r *run) error {
 	return nil
 }
 
-// besideBare measures each work of three nodes right before and after the same of the bare program: a machine that
-// others use changes its speed by more than the two differ. Both run all the time, and one is idle.
+// besideBare measures each workload on ringkv directly before and after the minimal server, because the speed of a
+// shared machine varies by more than the two differ. Both run throughout, and one is idle.
 func (r *run) besideBare(ctx context.Context, c *contest, round int) error {
 	nodes, err := r.startRingkv(ctx, 3, 3, 0)
 	if err != nil {
@@ -215,22 +214,21 @@ func (r *run) besideBare(ctx context.Context, c *contest, round int) error {
 	return nil
 }
 
-// nearLimit is the group of what three nodes do beside the bare system calls. It is measured with them beside their peers.
+// nearLimit is the group that compares three nodes with the minimal server. measureThreeNodes measures it.
 const nearLimit = "limit3"
 
-// The group of what this machine allows, and who shows it: see bareCommand.
+// The group that measures the machine's upper bound, and the name of the minimal server: see bareCommand.
 const (
 	limits      = "limits"
 	systemCalls = "minimal server"
 )
 
-// measureLimits: what is left to reach when a store does nothing but talk to clients, to
-// its other copies and to the disk, beside the same peers.
+// measureLimits compares the minimal server with the other stores.
 func measureLimits(ctx context.Context, r *run) error {
 	c := newContest(limits)
 	c.subject = systemCalls
 	deep := deepSet
-	deep.work += ", three replicas" // oneNodeWorks has it with one
+	deep.work += ", three replicas" // oneNodeWorks has the same workload for one replica
 	for round := range r.rounds {
 		err := inTurn(round, func() error {
 			s, err := r.startBare(ctx, 1)
@@ -292,7 +290,7 @@ func measureLimits(ctx context.Context, r *run) error {
 	return nil
 }
 
-// What is asked of nodes that have to forward it.
+// The workloads that are sent to followers.
 var (
 	forwardedGets = []rate{
 		{work: "GET, 1 connection", connections: 1, reads: true, asks: wrongNode},
@@ -304,11 +302,10 @@ var (
 	}
 )
 
-// atLeader is the system that is asked for the same where nobody has to forward it.
+// atLeader is the baseline without forwarding.
 const atLeader = "sent to the leader"
 
-// measureForwarding: the same work asked of nodes that have to forward it and of
-// those that lead.
+// measureForwarding compares commands that are sent to a follower with commands that are sent to the leader.
 func measureForwarding(ctx context.Context, r *run) error {
 	c := newContest("forward")
 	works := slices.Concat(forwardedGets, forwardedSets)
@@ -329,7 +326,7 @@ func measureForwarding(ctx context.Context, r *run) error {
 	return nil
 }
 
-// compareForwarding measures works at a server that forwards them, and at the one that leads.
+// compareForwarding measures workloads at a server that forwards them, and at the leader.
 func (r *run) compareForwarding(ctx context.Context, c *contest, system string, round int, works []rate, wrong, right server) error {
 	for _, w := range works {
 		direct := w

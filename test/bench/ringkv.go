@@ -19,13 +19,12 @@ type ringkvServer struct {
 	options localcluster.Options
 }
 
-// startRingkv starts a new cluster and waits until all is as wanted. partitions 0
-// means the default.
+// startRingkv starts a new cluster and waits until it is ready. 0 partitions means the default.
 func (r *run) startRingkv(ctx context.Context, nodes, copies, partitions int) (*ringkvServer, error) {
 	return r.startCluster(ctx, "ringkv", localcluster.Options{Nodes: nodes, ReplicationFactor: copies, Partitions: partitions})
 }
 
-// startCluster starts a new cluster in a folder of that name, which is emptied.
+// startCluster starts a new cluster in the named directory, which it empties first.
 func (r *run) startCluster(ctx context.Context, folder string, o localcluster.Options) (*ringkvServer, error) {
 	var err error
 	if o.Dir, err = r.emptyDir(folder); err != nil {
@@ -46,7 +45,7 @@ func (r *run) startCluster(ctx context.Context, folder string, o localcluster.Op
 	return s, nil
 }
 
-// start starts the cluster that is in the folder, or a new one.
+// start starts the cluster in the directory, or a new one.
 func (s *ringkvServer) start() error {
 	c, err := localcluster.Open(s.options)
 	if err != nil {
@@ -58,7 +57,7 @@ func (s *ringkvServer) start() error {
 	return nil
 }
 
-// ready waits until all is as wanted.
+// ready waits until the cluster has reached its desired state.
 func (s *ringkvServer) ready(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
@@ -73,7 +72,7 @@ func (s *ringkvServer) ready(ctx context.Context) error {
 
 func (s *ringkvServer) stop() {
 	s.cancel()
-	// What went wrong at the end does not change what was measured.
+	// An error during shutdown does not affect the results.
 	if err := <-s.done; err != nil {
 		fmt.Fprintln(os.Stderr, "bench: stop ringkv:", err)
 	}
@@ -102,15 +101,14 @@ func (s *ringkvServer) clusterAddresses() (out []string) {
 type asked int
 
 const (
-	anyNode     asked = iota // whatever it leads
-	clusterPort              // the leader of the key, as a client of Redis Cluster does
-	leader                   // the leader, at the port that serves every key
-	wrongNode                // another one than the leader, at that port
+	anyNode     asked = iota // any node
+	clusterPort              // the key's leader, on the cluster port
+	leader                   // the key's leader, on the standard port
+	wrongNode                // a follower, on the standard port
 )
 
-// direct makes a load that asks anybody ask who it should. Clients learn from CLUSTER
-// SLOTS who leads; that they reach somebody else there is how a node is asked for what
-// it does not lead.
+// direct routes a load to the selected nodes. Clients find the leaders with CLUSTER SLOTS, and remapping those
+// addresses sends them to another port or node.
 func (s *ringkvServer) direct(o *bench.Options, who asked) {
 	o.ClusterMode, o.Addresses, o.Reach = true, s.clusterAddresses(), map[string]string{}
 	nodes := s.nodes()

@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// scale is the group in which a cluster with data gets more nodes while clients go on.
+// scale is the group that adds nodes to a filled cluster under load.
 const scale = "scale"
 
 const (
@@ -21,7 +21,7 @@ const (
 	scaleLimit  = 20 * time.Minute
 )
 
-// What is measured of it.
+// Suffixes of the workload names.
 const (
 	untilSplit = ": time until all splits finish"
 	untilMoved = ": time until the data is balanced"
@@ -29,10 +29,10 @@ const (
 	waitMost   = ": slowest command"
 )
 
-// afterwards is the same cluster when nothing changes any more: what so many nodes make wait on one machine.
+// afterwards is the baseline: the same nine nodes once scaling has finished.
 const afterwards = "nine nodes, after scaling"
 
-// measureScale has three nodes become nine.
+// measureScale scales a cluster from three nodes to nine.
 func measureScale(ctx context.Context, r *run) error {
 	c := newContest(scale)
 	work := fmt.Sprintf("%g million keys", float64(r.scaleKeys)/1e6)
@@ -94,8 +94,8 @@ func (r *run) fillSmall(ctx context.Context, s *ringkvServer, work string, keys 
 	return nil
 }
 
-// waits has clients read and write all keys, piece by piece until it is enough, and returns the worst times. A command that
-// fails and a key that is missing are errors.
+// waits runs reads and writes in intervals until there are enough, and returns the worst latencies. A failed command or
+// a missing key is an error.
 func (r *run) waits(ctx context.Context, s *ringkvServer, addresses []string, keys int, enough func() bool) (map[string]float64, error) {
 	o := order(addresses, 50)
 	o.Keys, o.MinValueBytes, o.MaxValueBytes = keys, smallValue, smallValue
@@ -117,7 +117,7 @@ func (r *run) waits(ctx context.Context, s *ringkvServer, addresses []string, ke
 	return worst, nil
 }
 
-// partitionsOf returns of how many partitions nodes have copies.
+// partitionsOf returns the number of partitions that the nodes have replicas of.
 func partitionsOf(status *localcluster.Status) int {
 	all := map[uint32]uint64{}
 	for _, n := range status.Nodes {
@@ -126,7 +126,7 @@ func partitionsOf(status *localcluster.Status) int {
 	return len(all)
 }
 
-// grow adds nodes to three, and tells when each stage is reached.
+// grow adds nodes, and reports when each stage is reached.
 func (s *ringkvServer) grow(ctx context.Context, reached func(string, time.Duration)) error {
 	began := time.Now()
 	for n := 4; n <= scaledNodes; n++ {

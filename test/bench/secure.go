@@ -14,13 +14,12 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// withoutTLS is the same cluster with an open peer port.
+// withoutTLS is the baseline: the same cluster with a plain peer port.
 const withoutTLS = "without TLS"
 
-// measureSecure: three nodes with TLS between them, beside the same without. The clients
-// need no TLS and no password: what they do is the same. Both run all the time and are asked
-// in turn, since the difference is smaller than that of this minute and the next on most
-// machines.
+// measureSecure compares three nodes with and without peer TLS. Clients use neither TLS nor a password in either case.
+// Both clusters run throughout and are measured in turn, because most machines vary more from minute to minute than the
+// clusters differ.
 func measureSecure(ctx context.Context, r *run) error {
 	secure, err := r.startSecure(ctx)
 	if err != nil {
@@ -55,8 +54,8 @@ func (r *run) compareClusters(ctx context.Context, c *contest, subject, baseline
 	return nil
 }
 
-// cost is added to the name of a work for the processor time that all nodes take for a command.
-// It says more than the rate where others use the machine.
+// cost is the suffix for the CPU time per command, summed over all nodes. On a shared machine it is more reliable than
+// throughput.
 const (
 	cost         = ", CPU time per command"
 	microseconds = "µs"
@@ -81,7 +80,7 @@ func (r *run) measureCost(ctx context.Context, c *contest, system string, s serv
 	return nil
 }
 
-// usedBy is the processor time that all processes of a store have taken.
+// usedBy returns the total CPU time of a store's processes.
 func usedBy(s server) (sum time.Duration, err error) {
 	pids, err := s.pids()
 	if err != nil {
@@ -97,7 +96,7 @@ func usedBy(s server) (sum time.Duration, err error) {
 	return sum, nil
 }
 
-// startSecure starts three nodes with TLS between them, and takes the password away.
+// startSecure starts three nodes with peer TLS, and removes the password.
 func (r *run) startSecure(ctx context.Context) (*ringkvServer, error) {
 	s, err := r.startCluster(ctx, "ringkv-secure", localcluster.Options{Nodes: 3, ReplicationFactor: 3, Secure: true})
 	if err != nil {
@@ -105,12 +104,12 @@ func (r *run) startSecure(ctx context.Context) (*ringkvServer, error) {
 	}
 	if err := s.letIn(ctx); err != nil {
 		s.stop()
-		return nil, fmt.Errorf("take the password away: %w", err)
+		return nil, fmt.Errorf("remove the password: %w", err)
 	}
 	return s, nil
 }
 
-// letIn lets everybody in.
+// letIn disables authentication.
 func (s *ringkvServer) letIn(ctx context.Context) error {
 	password, err := os.ReadFile(filepath.Join(s.options.Dir, "secure", "password"))
 	if err != nil {

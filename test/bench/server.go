@@ -56,7 +56,7 @@ func answers(ctx context.Context, address, key string) error {
 	return err
 }
 
-// freeAddress returns an address of this machine that nobody listens on.
+// freeAddress returns an unused loopback address.
 func freeAddress() (string, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -65,7 +65,7 @@ func freeAddress() (string, error) {
 	return l.Addr().String(), l.Close()
 }
 
-// emptyDir returns a folder for data with nothing in it.
+// emptyDir returns an empty data directory.
 func (r *run) emptyDir(name string) (string, error) {
 	dir := filepath.Join(r.dir, "data", name)
 	return dir, os.RemoveAll(dir)
@@ -105,7 +105,7 @@ func (r *run) startEmptyRedis(ctx context.Context, appendfsync string) (*redisSe
 	}
 	if err := await(ctx, s.ping); err != nil {
 		s.stop()
-		return nil, fmt.Errorf("redis-server does not serve, see %s.log: %w", dir, err)
+		return nil, fmt.Errorf("redis-server did not start, see %s.log: %w", dir, err)
 	}
 	return s, nil
 }
@@ -171,7 +171,7 @@ func (r *run) startEmptyEtcd(ctx context.Context) (*etcdServer, error) {
 	for i := range members {
 		if err := await(ctx, func(ctx context.Context) error { return s.healthy(ctx, i) }); err != nil {
 			s.stop()
-			return nil, fmt.Errorf("etcd does not serve, see %s: %w", dir, err)
+			return nil, fmt.Errorf("etcd did not start, see %s: %w", dir, err)
 		}
 	}
 	return s, nil

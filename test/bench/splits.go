@@ -7,16 +7,16 @@ import (
 	"time"
 )
 
-// splits is the group in which partitions split while clients go on, and nothing moves.
+// splits is the group that splits partitions under load, without moving replicas.
 const splits = "splits"
 
 // splitInto is how many partitions a single one becomes, in four rounds.
 const splitInto = 16
 
-// unsplit is the same cluster before it is asked to split.
+// unsplit is the baseline: the same cluster before the splits.
 const unsplit = "before the splits"
 
-// calmPieces is for how many pieces of load that is measured, and what follows the last split.
+// calmPieces is the number of load intervals that are measured before the first split and after the last.
 const calmPieces = 4
 
 // measureSplits splits the partition of three nodes with few keys, and with many.

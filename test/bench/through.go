@@ -10,12 +10,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// throughCommand makes this program a process that passes on what its clients say to
-// another one, and what that answers: the least that a node which does not lead has to
-// do. The address to serve and that of the other process follow.
+// throughCommand makes this program a minimal proxy, which is a lower bound for the cost of forwarding. The listen
+// address and the server's address follow.
 const throughCommand = "through"
 
-// through is a process that passes on, in front of a server.
+// through is a proxy in front of a server.
 type through struct {
 	server
 	process *process
@@ -34,7 +33,7 @@ func (r *run) startThrough(ctx context.Context, s server) (*through, error) {
 	}
 	if err != nil {
 		t.stop()
-		return nil, fmt.Errorf("nobody passes on what clients say: %w", err)
+		return nil, fmt.Errorf("start the proxy: %w", err)
 	}
 	return t, nil
 }
@@ -48,7 +47,7 @@ func (t *through) stop() {
 	t.server.stop()
 }
 
-// serveThrough is the process. It ends with an error only.
+// serveThrough runs the proxy. It returns only on an error.
 func serveThrough(address, to string) error {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
@@ -58,7 +57,7 @@ func serveThrough(address, to string) error {
 	if err != nil {
 		return err
 	}
-	var others sync.Map // by socket: the one to which goes what it says
+	var others sync.Map // maps each socket to its counterpart
 	failed := make(chan error, 2)
 	go func() { failed <- passOn(epoll, &others) }()
 	go func() {
@@ -75,7 +74,7 @@ func serveThrough(address, to string) error {
 	return <-failed
 }
 
-// join connects a client with the process that it wants to talk to.
+// join connects a client to the server.
 func join(epoll int, others *sync.Map, client net.Conn, to string) error {
 	server, err := net.Dial("tcp", to)
 	if err != nil {
@@ -100,7 +99,7 @@ func join(epoll int, others *sync.Map, client net.Conn, to string) error {
 	return nil
 }
 
-// passOn is the thread that talks.
+// passOn is the event loop.
 func passOn(epoll int, others *sync.Map) error {
 	events, b := make([]unix.EpollEvent, 256), make([]byte, 64<<10)
 	for {

@@ -10,14 +10,13 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// The words of a typed command that stand for others, which differ from one command to
-// the next. All but scores have 16 bytes or, a collection's name,
-// two less and a partner's one more.
+// Placeholders in a typed command, which are expanded for each command. Values are 16 bytes long, except for scores,
+// collection names (14) and partner keys (17).
 const (
 	elementWord    = "ELEMENT"    // a key of the load
 	collectionWord = "COLLECTION" // the same for a hundred neighbouring ones
-	partnerWord    = "PARTNER"    // a second key to each of the load, mostly in another partition
-	newWord        = "NEW"        // nothing that was there before
+	partnerWord    = "PARTNER"    // a second key, usually in another partition
+	newWord        = "NEW"        // a value that was not used before
 	scoreWord      = "SCORE"      // any number
 	valueWord      = "VALUE"      // what the load writes, of any length
 )
@@ -71,7 +70,7 @@ type typedConnection struct {
 	reply     respclient.Reply
 }
 
-// Exchange fails with the first error reply: a rate with failures says nothing.
+// Exchange fails on the first error reply, which would make the throughput meaningless.
 func (c *typedConnection) Exchange(deadline time.Time, commands []bench.Command, answered func(i int, missing bool)) error {
 	c.out = c.out[:0]
 	for i := range commands {

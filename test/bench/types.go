@@ -8,7 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/bench"
 )
 
-// types is the group of what strings are not.
+// types is the group of hashes, lists, sets and sorted sets.
 const types = "types"
 
 // typeWork is a command to measure with collections of a type.
@@ -19,8 +19,8 @@ type typeWork struct {
 	takes   bool // and takes it away
 }
 
-// typeWorks begin with 200 collections of 100 elements each. Hashes and sorted sets stay
-// as large, as their elements are written anew; lists and sets grow. Strings are there to compare with.
+// typeWorks start with 200 collections of 100 elements each. Hashes and sorted sets keep their size, because their
+// elements are overwritten; lists and sets grow. Strings are included for comparison.
 var typeWorks = []typeWork{
 	{prefix: "text", command: typedCommand{"SET", elementWord, newWord}},
 	{prefix: "text", command: typedCommand{"GET", elementWord}, reads: true},
@@ -45,11 +45,11 @@ func (w *typeWork) title(pipeline int, copies string) string {
 	return fmt.Sprintf("%s, pipeline %d%s", name, pipeline, copies)
 }
 
-// threeCopies ends the titles of what three nodes do.
+// threeCopies is the suffix of workloads on three nodes.
 const threeCopies = ", three replicas"
 
-// inThreeShapes measures in each round one node of ringkv, three that keep three copies, and a redis-server. What
-// measures stops the server.
+// inThreeShapes measures one node, three nodes with three replicas, and a redis-server in each round. measure must stop
+// the server.
 func (r *run) inThreeShapes(ctx context.Context, measure func(system string, s server, copies string) error) error {
 	ours := func(nodes int, copies string) func() error {
 		return func() error {
@@ -94,8 +94,7 @@ func addShapes[W any, P interface {
 	}
 }
 
-// measureTypes: hashes, lists, sets and sorted sets, of one node and of three that keep
-// three copies, beside one redis-server; then the memory that small ones take.
+// measureTypes compares the throughput of collection commands with Redis, and then the memory of small collections.
 func measureTypes(ctx context.Context, r *run) error {
 	c := newContest(types)
 	if err := r.inThreeShapes(ctx, func(system string, s server, copies string) error { return r.onTypes(ctx, c, system, s, copies) }); err != nil {
@@ -112,7 +111,7 @@ func (r *run) onTypes(ctx context.Context, c *contest, system string, s server, 
 		var before *bench.Result // of the last work that wrote
 		for _, w := range typeWorks {
 			o := order(s.addresses(), 50)
-			// They are many: half the time for each keeps a whole run short.
+			// There are many workloads, so each gets half the time.
 			o.Prefix, o.Pipeline, o.Duration, o.Warmup = w.prefix, pipeline, r.time/2, r.time/8
 			if w.reads {
 				o.ReadFraction = 1
@@ -155,7 +154,7 @@ func filled(name string, element ...string) typedCommand {
 	return append(typedCommand{name, elementWord}, slices.Repeat(element, smallCollection)...)
 }
 
-// measureSmallCollections: resident memory by collection, all of the process's.
+// measureSmallCollections measures resident memory per collection.
 func (r *run) measureSmallCollections(ctx context.Context, c *contest) error {
 	n := min(1_000_000, r.most)
 	for _, kind := range smallCollections {

@@ -10,8 +10,8 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// valkeyServer is a Valkey, or a Redis of 7.2 or later, with two replicas. Its clients say WAITAOF 1 1 after
-// each write: then it is on the disks of two of three, as with ringkv.
+// valkeyServer is Valkey, or Redis 7.2 or later, with two replicas. Its clients send WAITAOF 1 1 after each write, so
+// the write is on two of three disks, as with ringkv.
 type valkeyServer struct {
 	primary  *redisServer
 	replicas []*redisServer
@@ -45,7 +45,7 @@ func (r *run) startEmptyValkey(ctx context.Context) (*valkeyServer, error) {
 	}
 	if err != nil {
 		v.stop()
-		return nil, fmt.Errorf("valkey does not serve, see %s: %w", dir, err)
+		return nil, fmt.Errorf("valkey did not start, see %s: %w", dir, err)
 	}
 	return v, nil
 }

@@ -6,34 +6,28 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// A forwarded command is one record:
+// A forwarded command is one record. Fields in brackets are present only if their flag is set.
 //
-//	 0      8
-//	+------+-----------+-------+-------+-----------+------+-------+-------+-------+----------------------+
-//	|  id  | partition | flags | proto | timeoutMs | term | again | ageMs | count | count x argument     |
-//	+------+-----------+-------+-------+-----------+------+-------+-------+-------+----------------------+
-//	  u64    uvarint     u8      u8      uvarint    uvarint  u64   uvarint uvarint  uvarint length, bytes
+//	+-----+-----------+-------+-------+-----------+--------+----------------+---------+---------+-----------------------+
+//	| id  | partition | flags | proto | timeoutMs | [term] | [again, ageMs] | [limit] | count   | count x argument      |
+//	+-----+-----------+-------+-------+-----------+--------+----------------+---------+---------+-----------------------+
+//	  u64   uvarint     u8      u8      uvarint     uvarint  u64, uvarint     uvarint   uvarint   uvarint length, bytes
 //
-//	flags  bit 0 write, bit 1 any replica may answer, bit 2 no write of the partition
-//	       is under way before it, bit 3 the reply is to have revisions, bit 4 there is a term,
-//	       bit 5 there are again and ageMs, bit 6 the reply limit follows them as a uvarint,
-//	       bit 7 a pipelined write
-//	proto  the RESP version of the reply; from bit 4 on how often the partition had been
-//	       split as far as the sender knows
+//	flags  bit 0 write, bit 1 any replica may respond, bit 2 no earlier write to the partition is in flight,
+//	       bit 3 the reply must include revisions, bit 4 term, bit 5 again and ageMs, bit 6 limit, bit 7 pipelined write
+//	proto  low four bits: the RESP version of the reply; high four bits: the partition's splits that the sender knows of
 //	count  at least 1
 //
-// And its reply:
+// The reply:
 //
-//	 0      8        9
-//	+------+--------+-----------------------+-----------------------+
-//	|  id  | status | hint                  | reply                 |
-//	+------+--------+-----------------------+-----------------------+
-//	  u64    u8       uvarint length, bytes   uvarint length, bytes
+//	+-----+--------+-------------+-----------------------+-----------------------+-----------------------+
+//	| id  | status | [revisions] | hint                  | reply                 | [read set]            |
+//	+-----+--------+-------------+-----------------------+-----------------------+-----------------------+
+//	  u64   u8       3 x uvarint   uvarint length, bytes   uvarint length, bytes   uvarint length, bytes
 //
-//	status  1 executed, 2 not the leader, 3 not executed, 4 unknown, 5 deferred; plus 128 if two uvarints
-//	        follow it: the revisions before the command and after it; plus 64 if the read set follows the reply,
-//	        with its length before it
-//	hint    the ID of the node that leads, or nothing
+//	status     1 executed, 2 not the leader, 3 not executed, 4 unknown, 5 deferred; bit 7 revisions, bit 6 read set
+//	revisions  of the partition: before the command, at its first read, and after the command
+//	hint       the leader's node ID, or empty
 const (
 	flagWrite   = 1 << 0
 	flagReadAny = 1 << 1
