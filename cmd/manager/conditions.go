@@ -18,11 +18,11 @@ type conditions struct{ clusters client.Reader }
 // Prometheus gives every metric of a pod the label namespace: it would be that of the operator.
 var (
 	condition = prometheus.NewDesc("ringkv_kvcluster_condition",
-		"Conditions of the KVClusters: 1 is True, 0 False and -1 Unknown.", []string{"kvcluster_namespace", "kvcluster", "condition"}, nil)
+		"Status of each KVCluster condition: 1 is True, 0 is False and -1 is Unknown.", []string{"kvcluster_namespace", "kvcluster", "condition"}, nil)
 	wantedNodes = prometheus.NewDesc("ringkv_kvcluster_nodes",
-		"Nodes that the KVCluster asks for; 0 while it is stopped.", []string{"kvcluster_namespace", "kvcluster"}, nil)
+		"Desired number of nodes of the KVCluster; 0 while it is stopped.", []string{"kvcluster_namespace", "kvcluster"}, nil)
 	readyNodes = prometheus.NewDesc("ringkv_kvcluster_nodes_ready",
-		"Nodes of the KVCluster whose pods are ready.", []string{"kvcluster_namespace", "kvcluster"}, nil)
+		"Number of nodes of the KVCluster whose pods are ready.", []string{"kvcluster_namespace", "kvcluster"}, nil)
 )
 
 // Describe implements prometheus.Collector.
@@ -38,7 +38,7 @@ func (c conditions) Collect(ch chan<- prometheus.Metric) {
 	defer cancel()
 	var all v1alpha1.KVClusterList
 	if err := c.clusters.List(ctx, &all); err != nil {
-		ctrl.Log.Error(err, "the conditions of the KVClusters are missing among the metrics")
+		ctrl.Log.Error(err, "cannot collect the KVCluster condition metrics")
 		return
 	}
 	value := map[metav1.ConditionStatus]float64{metav1.ConditionTrue: 1, metav1.ConditionFalse: 0, metav1.ConditionUnknown: -1}

@@ -116,7 +116,7 @@ func (c *checked) Status(ctx context.Context) (*cluster.NodeStatus, error) {
 		return nil, err
 	}
 	if host, _, err := net.SplitHostPort(s.PeerAddress); err != nil || host != c.host {
-		return nil, fmt.Errorf("the node there calls itself %q and not %q", s.PeerAddress, c.host)
+		return nil, fmt.Errorf("the node at this address is named %q, expected %q", s.PeerAddress, c.host)
 	}
 	return s, nil
 }

@@ -46,9 +46,9 @@ func TestANodeIsBelievedOnlyUnderItsPodsName(t *testing.T) {
 		want string // part of the error; empty for none
 	}{
 		"itself":               {"demo-1.demo-nodes.shop.svc:7000", ""},
-		"another pod":          {"demo-2.demo-nodes.shop.svc:7000", "calls itself"},
-		"in another namespace": {"demo-1.demo-nodes.test.svc:7000", "calls itself"},
-		"nothing":              {"", "calls itself"},
+		"another pod":          {"demo-2.demo-nodes.shop.svc:7000", "is named"},
+		"in another namespace": {"demo-1.demo-nodes.test.svc:7000", "is named"},
+		"nothing":              {"", "is named"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newDialer()

@@ -25,17 +25,17 @@ type flags struct {
 }
 
 func (f *flags) register(set *pflag.FlagSet) {
-	set.StringVar(&f.defaultImage, "default-image", version.Image, "image for new KVClusters that do not name one")
-	set.StringSliceVar(&f.namespaces, "namespaces", nil, "namespaces whose KVClusters to manage; all if empty")
-	set.IntVar(&f.concurrency, "concurrency", 8, "number of KVClusters to work on at the same time")
-	set.BoolVar(&f.manageSecrets, "manage-secrets", true, "make Secrets with certificates and passwords where there are none")
-	set.BoolVar(&f.leaderElect, "leader-elect", false, "work only while no other manager does; needed if there are several")
-	set.StringVar(&f.leaderElectionNamespace, "leader-election-namespace", "", "namespace of the lease; the pod's own if empty")
-	set.StringVar(&f.metricsAddress, "metrics-address", ":8080", "address of /metrics; 0 turns it off")
-	set.BoolVar(&f.metricsSecure, "metrics-secure", false, "serve /metrics with TLS, and only to those whom Kubernetes lets get that path")
-	set.StringVar(&f.healthAddress, "health-address", ":8081", "address of /healthz and /readyz")
-	set.StringVar(&f.logFormat, "log-format", "json", "json or text")
-	set.StringVar(&f.logLevel, "log-level", "info", "debug, info, warn or error")
+	set.StringVar(&f.defaultImage, "default-image", version.Image, "default image for new KVClusters that do not set spec.image")
+	set.StringSliceVar(&f.namespaces, "namespaces", nil, "namespaces to watch for KVClusters; all namespaces if empty")
+	set.IntVar(&f.concurrency, "concurrency", 8, "number of KVClusters to reconcile concurrently")
+	set.BoolVar(&f.manageSecrets, "manage-secrets", true, "create missing Secrets for certificates and passwords")
+	set.BoolVar(&f.leaderElect, "leader-elect", false, "enable leader election; required when more than one manager runs")
+	set.StringVar(&f.leaderElectionNamespace, "leader-election-namespace", "", "namespace of the leader election lease; the pod's namespace if empty")
+	set.StringVar(&f.metricsAddress, "metrics-address", ":8080", "listen address of /metrics; 0 disables it")
+	set.BoolVar(&f.metricsSecure, "metrics-secure", false, "serve /metrics over TLS, and only to clients that Kubernetes RBAC allows to get that path")
+	set.StringVar(&f.healthAddress, "health-address", ":8081", "listen address of /healthz and /readyz")
+	set.StringVar(&f.logFormat, "log-format", "json", "log format: json or text")
+	set.StringVar(&f.logLevel, "log-level", "info", "log level: debug, info, warn or error")
 }
 
 func (f *flags) logHandler() (slog.Handler, error) {

@@ -82,7 +82,7 @@ func run(config *rest.Config, f *flags) error {
 		return err
 	}
 	if err := metrics.Registry.Register(conditions{mgr.GetClient()}); err != nil {
-		return fmt.Errorf("add the metrics of conditions: %w", err)
+		return fmt.Errorf("register the condition metrics: %w", err)
 	}
 	nodes := newDialer()
 	r := &controller.Reconciler{
@@ -96,14 +96,14 @@ func run(config *rest.Config, f *flags) error {
 		return err
 	}
 	if err := mgr.Add(manager.RunnableFunc(nodes.run)); err != nil {
-		return fmt.Errorf("add the connections: %w", err)
+		return fmt.Errorf("add the node connection pool: %w", err)
 	}
 	for name, add := range map[string]func(string, healthz.Checker) error{"healthz": mgr.AddHealthzCheck, "readyz": mgr.AddReadyzCheck} {
 		if err := add(name, healthz.Ping); err != nil {
 			return fmt.Errorf("add the check %s: %w", name, err)
 		}
 	}
-	ctrl.Log.Info("the operator starts", "image", f.defaultImage, "namespaces", f.namespaces)
+	ctrl.Log.Info("starting the operator", "image", f.defaultImage, "namespaces", f.namespaces)
 	return mgr.Start(ctrl.SetupSignalHandler())
 }
 
@@ -143,7 +143,7 @@ func newManager(config *rest.Config, f *flags) (manager.Manager, error) {
 		Cache: cacheOptions(f.namespaces),
 	})
 	if err != nil {
-		return nil, fmt.Errorf("make the manager: %w", err)
+		return nil, fmt.Errorf("create the manager: %w", err)
 	}
 	return mgr, nil
 }

@@ -26,11 +26,11 @@ const reviewTimeout = 8 * time.Second
 func forReaders(config *rest.Config, client *http.Client) (metricsserver.Filter, error) {
 	who, err := authentication.NewForConfigAndClient(config, client)
 	if err != nil {
-		return nil, fmt.Errorf("ask Kubernetes who reads metrics: %w", err)
+		return nil, fmt.Errorf("set up authentication for metrics: %w", err)
 	}
 	may, err := authorization.NewForConfigAndClient(config, client)
 	if err != nil {
-		return nil, fmt.Errorf("ask Kubernetes who may read metrics: %w", err)
+		return nil, fmt.Errorf("set up authorization for metrics: %w", err)
 	}
 	return func(log logr.Logger, next http.Handler) (http.Handler, error) {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -39,10 +39,10 @@ func forReaders(config *rest.Config, client *http.Client) (metricsserver.Filter,
 			status, err := review(ctx, who, may, r)
 			switch {
 			case err != nil:
-				log.Error(err, "cannot ask Kubernetes who wants the metrics")
-				http.Error(w, "Kubernetes does not say who you are: try again", http.StatusServiceUnavailable)
+				log.Error(err, "cannot authenticate a metrics request")
+				http.Error(w, "cannot verify the token with Kubernetes: try again", http.StatusServiceUnavailable)
 			case status != http.StatusOK:
-				http.Error(w, http.StatusText(status)+": send the token of a service account that may get "+r.URL.Path, status)
+				http.Error(w, http.StatusText(status)+": send the token of a service account that is allowed to get "+r.URL.Path, status)
 			default:
 				next.ServeHTTP(w, r)
 			}

@@ -76,13 +76,13 @@ func (r *Reconciler) keepAccess(ctx context.Context, s *scope) error {
 		s.unsettled, s.locked = true, s.lockedOut()
 		onItsWay := errors.Is(err, errNoDoor) || errors.Is(err, errUnguarded) || errors.Is(err, errBusy)
 		if one.lasting.since("users", !onItsWay, r.Clock()) > startGrace/4 {
-			s.refuse(reasonUsersNotInForce, fmt.Sprintf("the nodes do not take spec.access yet: %v", err))
+			s.refuse(reasonUsersNotInForce, fmt.Sprintf("cannot apply spec.access to the nodes yet: %v", err))
 		}
 		return nil
 	}
 	one.lasting.since("users", false, r.Clock())
 	if lineBreak && one.said.what != what {
-		r.event(s, corev1.EventTypeNormal, "LineBreakIgnored", "Access", "a password in Secret %s ends in a line break, which does not count: write it with echo -n", s.accessSecret())
+		r.event(s, corev1.EventTypeNormal, "LineBreakIgnored", "Access", "a password in Secret %s ends with a newline, which is ignored: write it with echo -n", s.accessSecret())
 	}
 	one.said = said{what, r.Clock(), v1alpha1.AccessStatus{Mode: v1alpha1.AccessMode(status.Mode), Revision: int64(status.Revision)}}
 	s.setAccess(r, one.said.status)
@@ -102,8 +102,8 @@ func (s *scope) setAccess(r *Reconciler, now v1alpha1.AccessStatus) {
 		return
 	}
 	text := map[v1alpha1.AccessMode]string{
-		v1alpha1.AccessOpen:     "everybody who reaches the ports may read and write everything: spec.access closes them",
-		v1alpha1.AccessOptional: "logins are checked, and clients without one are served: set spec.access.mode to Required when all have a password",
+		v1alpha1.AccessOpen:     "authentication is disabled, so anyone who can reach the ports can read and write all data: set spec.access to enable it",
+		v1alpha1.AccessOptional: "logins are checked, but unauthenticated clients are still served: set spec.access.mode to Required once all clients have a password",
 		v1alpha1.AccessRequired: "clients must log in",
 	}[now.Mode]
 	r.event(s, corev1.EventTypeNormal, "Access"+string(now.Mode), "Access", "%s", text)
@@ -134,13 +134,13 @@ func (r *Reconciler) accessWish(ctx context.Context, s *scope) (change *cluster.
 		return r.newAccessSecret(ctx, s)
 	})
 	if errors.Is(err, errNoSecret) {
-		err = refusal{reasonCredentialsUnusable, fmt.Sprintf("there is no Secret %s: make it with a password", s.accessSecret())}
+		err = refusal{reasonCredentialsUnusable, fmt.Sprintf("Secret %s not found: create it with a password", s.accessSecret())}
 	}
 	if err != nil {
 		return nil, false, err
 	}
 	if made {
-		r.event(s, corev1.EventTypeNormal, "PasswordMade", "Access", "the password of the user default is in Secret %s", secret.Name)
+		r.event(s, corev1.EventTypeNormal, "PasswordMade", "Access", "the password of the default user is in Secret %s", secret.Name)
 	}
 	passwords, lineBreak, err := hashes(secret)
 	if err == nil {
@@ -157,7 +157,7 @@ func (r *Reconciler) accessWish(ctx context.Context, s *scope) (change *cluster.
 func digestOf(change *cluster.ChangeUsers) [sha256.Size]byte {
 	b, err := json.Marshal(change)
 	if err != nil {
-		panic(fmt.Sprintf("encode a change of users: %v", err)) // plain texts
+		panic(fmt.Sprintf("encode a user change: %v", err)) // plain texts
 	}
 	return sha256.Sum256(b)
 }

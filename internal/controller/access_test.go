@@ -64,7 +64,7 @@ var _ = Describe("Access to a KVCluster", func() {
 		By("one that is too short")
 		changed(ctx, "demo-access", map[string]string{"password": "secret"})
 		message := b.says(ctx, v1alpha1.ConditionDegraded, "True CredentialsUnusable")
-		Expect(message).To(ContainSubstring("password in Secret demo-access has 6 characters: it needs at least 16"))
+		Expect(message).To(ContainSubstring("password in Secret demo-access has 6 characters: it must have at least 16"))
 		Expect(b.kube.login("default", next)).To(BeTrue(), "what was in force stays so")
 		changed(ctx, "demo-access", map[string]string{"password": next})
 
@@ -94,7 +94,7 @@ var _ = Describe("Access to a KVCluster", func() {
 			}
 			return ""
 		}
-		Eventually(ready).Should(Equal("False NoSuchCluster: there is no KVCluster demo in namespace " + b.ns))
+		Eventually(ready).Should(Equal("False NoSuchCluster: KVCluster demo not found in namespace " + b.ns))
 		b.create(ctx, `{access: {}}`)
 		b.settles(ctx)
 		Eventually(ready).Should(HavePrefix("True InForce"))
@@ -141,7 +141,7 @@ var _ = Describe("Access to a KVCluster", func() {
 		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access = &v1alpha1.AccessSpec{Mode: v1alpha1.AccessOptional} })
 		Eventually(func() string { b.later(ctx, podGrace); return verdictOf(b.get(ctx), v1alpha1.ConditionDegraded) }).
 			WithPolling(200 * time.Millisecond).Should(Equal("True ImageTooOld"))
-		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True ImageTooOld")).To(ContainSubstring("everybody is served as before. Name a newer one in spec.image"))
+		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True ImageTooOld")).To(ContainSubstring("all clients are still served: set spec.image to a newer image"))
 		Expect(mode(ctx)()).To(Equal(v1alpha1.AccessOpen))
 
 		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "ringkv:one" })

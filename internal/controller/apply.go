@@ -48,7 +48,7 @@ func newApplier(c client.Client, reader client.Reader) *applier {
 type errNotOurs struct{ kind, name, owner string }
 
 func (e *errNotOurs) Error() string {
-	return fmt.Sprintf("%s %s exists and belongs to %s: delete or rename it, or give the KVCluster another name", e.kind, e.name, e.owner)
+	return fmt.Sprintf("%s %s already exists and belongs to %s: delete or rename it, or give the KVCluster another name", e.kind, e.name, e.owner)
 }
 
 // apply brings the object to what config says, and tells whether it wrote.
@@ -98,16 +98,16 @@ func (a *applier) refuseForeign(ctx context.Context, owner types.UID, wanted *un
 		return "", nil
 	}
 	if err != nil {
-		return "", fmt.Errorf("look at %s %s: %w", wanted.GetKind(), wanted.GetName(), err)
+		return "", fmt.Errorf("read %s %s: %w", wanted.GetKind(), wanted.GetName(), err)
 	}
 	name := wanted.GetKind() + " " + wanted.GetName()
 	if ref := metav1.GetControllerOf(live); ref != nil && ref.UID != owner {
 		return "", &errNotOurs{wanted.GetKind(), wanted.GetName(), ref.Kind + " " + ref.Name}
 	} else if ref == nil && !hasLabels(live, wanted.GetLabels()) {
-		return "", &errNotOurs{wanted.GetKind(), wanted.GetName(), "somebody else"}
+		return "", &errNotOurs{wanted.GetKind(), wanted.GetName(), "another owner"}
 	}
 	if live.GetDeletionTimestamp() != nil {
-		return "", fmt.Errorf("%s is being deleted: it is made again when it is gone", name)
+		return "", fmt.Errorf("%s is being deleted and will be recreated afterwards", name)
 	}
 	return live.GetResourceVersion(), nil
 }

@@ -177,7 +177,7 @@ func (s shown) show(i *pki.Identity) bool {
 func readSealed(secret string, has sealed, name pki.Name, role pki.Role, now time.Time) (*pki.Identity, error) {
 	for _, key := range []string{corev1.TLSCertKey, corev1.TLSPrivateKeyKey, objects.ClientCAKey} {
 		if len(has[key]) == 0 {
-			return nil, refusal{reasonCertificateUnusable, fmt.Sprintf("Secret %s has no %s: spec.peerTLS needs tls.crt, tls.key, ca.crt", secret, key)}
+			return nil, refusal{reasonCertificateUnusable, fmt.Sprintf("Secret %s has no %s: spec.peerTLS requires tls.crt, tls.key and ca.crt", secret, key)}
 		}
 	}
 	i, err := has.identity()

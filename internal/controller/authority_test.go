@@ -105,8 +105,8 @@ func TestPasswordsBecomeHashes(t *testing.T) {
 		"two, while it changes":    {map[string]string{"password": long, "previousPassword": long + "old"}, 2, false, ""},
 		"written with echo":        {map[string]string{"password": long + "\n"}, 1, true, ""},
 		"an empty previous one":    {map[string]string{"password": long, "previousPassword": "\n"}, 1, true, ""},
-		"none":                     {map[string]string{"pasword": long}, 0, false, "Secret demo-access has no password, or an empty one"},
-		"a short one":              {map[string]string{"password": "geheim"}, 0, false, "password in Secret demo-access has 6 characters: it needs at least 16"},
+		"none":                     {map[string]string{"pasword": long}, 0, false, "Secret demo-access has a missing or empty password"},
+		"a short one":              {map[string]string{"password": "geheim"}, 0, false, "password in Secret demo-access has 6 characters: it must have at least 16"},
 		"a short one of before":    {map[string]string{"password": long, "previousPassword": "x"}, 0, false, "previousPassword in Secret demo-access has 1 characters"},
 		"letters count, not bytes": {map[string]string{"password": "äöüäöü"}, 0, false, "has 6 characters"},
 	} {

@@ -126,7 +126,7 @@ func (r *Reconciler) lookAtBackups(ctx context.Context, s *scope) error {
 		sight.refused = refused(err)
 	}
 	if old := s.withoutBackups(); old != "" {
-		sight.refused = &refusal{reasonImageTooOld, fmt.Sprintf("image %s makes no backups: name a newer one in spec.image", old)}
+		sight.refused = &refusal{reasonImageTooOld, fmt.Sprintf("image %s does not support backups: set spec.image to a newer image", old)}
 	}
 	if s.restart.stopped || s.plane == nil || !s.plane.Initialized {
 		return nil
@@ -137,12 +137,12 @@ func (r *Reconciler) lookAtBackups(ctx context.Context, s *scope) error {
 	}
 	sight.status, err = r.backupsOf(ctx, s.key(), fresh)
 	if err != nil {
-		sight.silence = "the nodes do not say what backups there are: " + err.Error()
+		sight.silence = "cannot get the list of backups from the nodes: " + err.Error()
 		return nil
 	}
 	before, last := s.before.Backup, newestWhole(sight.status)
 	if before != nil && last != nil && (before.Last == nil || before.Last.Before(apiTime(last.Taken))) {
-		r.event(s, corev1.EventTypeNormal, "BackupMade", "Backup", "backup %s has %s (%s), as they were at %s", last.Name, units.Plural(last.Keys, "key"), units.Bytes(last.Bytes), clockTime(last.Taken))
+		r.event(s, corev1.EventTypeNormal, "BackupMade", "Backup", "backup %s completed with %s (%s), as of %s", last.Name, units.Plural(last.Keys, "key"), units.Bytes(last.Bytes), clockTime(last.Taken))
 	}
 	return nil
 }
@@ -185,7 +185,7 @@ func (r *Reconciler) reachBackups(ctx context.Context, s *scope) (objects.Place,
 		case err != nil:
 			return live, err
 		case claim == nil:
-			return live, refusal{reasonNoVolumeClaim, fmt.Sprintf("there is no PersistentVolumeClaim %s: make it, with access mode ReadWriteMany", wish.ClaimName)}
+			return live, refusal{reasonNoVolumeClaim, fmt.Sprintf("PersistentVolumeClaim %s not found: create it with access mode ReadWriteMany", wish.ClaimName)}
 		case s.wanted() > 1 && !slices.Contains(claim.Spec.AccessModes, corev1.ReadWriteMany):
 			return live, refusal{reasonNoVolumeClaim, fmt.Sprintf("the pods cannot share the volume of PersistentVolumeClaim %s: it needs the access mode ReadWriteMany", wish.ClaimName)}
 		}
@@ -205,7 +205,7 @@ func (r *Reconciler) reachBackups(ctx context.Context, s *scope) (objects.Place,
 }
 
 func noBucketSecret(name string) refusal {
-	return refusal{reasonCredentialsUnusable, fmt.Sprintf("there is no Secret %s: make it with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", name)}
+	return refusal{reasonCredentialsUnusable, fmt.Sprintf("Secret %s not found: create it with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", name)}
 }
 
 // refused returns the refusal that an error is; nil if it is none.
@@ -241,7 +241,7 @@ func backupSettings(wish *v1alpha1.BackupSpec) (cluster.Backups, error) {
 		return b, nil
 	}
 	if _, err := cluster.ParseSchedule(b.Schedule); err != nil {
-		return b, refusal{reasonScheduleInvalid, "backups go on as before: " + err.Error()}
+		return b, refusal{reasonScheduleInvalid, "the previous backup settings remain in effect: " + err.Error()}
 	}
 	return b, nil
 }
@@ -251,9 +251,9 @@ func (s situation) backedUp() verdict {
 	b := s.backups
 	switch {
 	case s.deleting:
-		return no(reasonDeleting, "the cluster is being deleted; its backups stay")
+		return no(reasonDeleting, "the cluster is being deleted; its backups are kept")
 	case s.restart.stopped:
-		return unknown(reasonStopped, "the nodes are stopped, so nobody looks at the backups; those that there are stay")
+		return unknown(reasonStopped, "the nodes are stopped, so backups are not checked; existing backups are kept")
 	case b.refused != nil:
 		return no(b.refused.reason, "%s", b.refused.message)
 	case s.plane == nil:
@@ -263,26 +263,26 @@ func (s situation) backedUp() verdict {
 	case b.status == nil:
 		return unknown(reasonNodesUnreachable, "%s", b.silence)
 	case b.status.Settings.Place != b.place:
-		return unknown(reasonNotObserved, "the nodes have not looked at %s yet", b.place.URL)
+		return unknown(reasonNotObserved, "the nodes have not read %s yet", b.place.URL)
 	}
 	last := newestWhole(b.status)
 	switch p := b.status.Problem; {
 	case p != nil && last != nil:
-		return no(string(p.Reason), "%s. The newest whole backup is of %s", p.Message, clockTime(last.Taken))
+		return no(string(p.Reason), "%s. The newest complete backup was taken at %s", p.Message, clockTime(last.Taken))
 	case p != nil:
-		return no(string(p.Reason), "%s. There is no whole backup", p.Message)
+		return no(string(p.Reason), "%s. There is no complete backup", p.Message)
 	case b.status.Looked == 0:
-		return unknown(reasonNotObserved, "the nodes have not looked at %s yet", b.place.URL)
+		return unknown(reasonNotObserved, "the nodes have not read %s yet", b.place.URL)
 	case last == nil && b.status.Running != nil:
-		return no(reasonFirstBackup, "the first backup is being made")
+		return no(reasonFirstBackup, "the first backup is in progress")
 	case last == nil && b.status.Next == 0:
-		return no(string(cluster.BackupNotFound), "there is no backup, and no schedule: ask for one with a KVBackup")
+		return no(string(cluster.BackupNotFound), "there are no backups and no schedule: create a KVBackup to take one")
 	case last == nil:
-		return no(reasonFirstBackup, "there is no backup yet: the first one is made at %s. A KVBackup makes one now", clockTime(b.status.Next))
+		return no(reasonFirstBackup, "there is no backup yet: the first is scheduled for %s. Create a KVBackup to take one now", clockTime(b.status.Next))
 	case last.Damage != "":
-		return no(string(cluster.BackupDamaged), "backup %s of %s cannot be restored: %s", last.Name, clockTime(last.Taken), last.Damage)
+		return no(string(cluster.BackupDamaged), "backup %s, taken at %s, cannot be restored: %s", last.Name, clockTime(last.Taken), last.Damage)
 	}
-	return yes(reasonRestorable, "the newest backup is of %s%s", clockTime(last.Taken), readBack(b.status))
+	return yes(reasonRestorable, "the newest backup was taken at %s%s", clockTime(last.Taken), readBack(b.status))
 }
 
 // reportEarlierBackups sets or removes the condition EarlierBackups. While the nodes say nothing it stays as it is.
@@ -298,7 +298,7 @@ func (s *scope) reportEarlierBackups(conditions *[]metav1.Condition, now metav1.
 		meta.RemoveStatusCondition(conditions, v1alpha1.ConditionEarlierBackups)
 		return
 	}
-	c := yes(reasonEarlierBackupsFound, "%s. To get that data: kubectl kv restore --from %s --from-cluster ID --to NAME. "+
+	c := yes(reasonEarlierBackupsFound, "%s. To restore that data: kubectl kv restore --from %s --from-cluster ID --to NAME. "+
 		"If it is not needed, annotate this KVCluster with %s=true", cut(warning, 700), s.kvc.Spec.Backup.URL,
 		objects.AnnotationIgnoreEarlierBackups).as(v1alpha1.ConditionEarlierBackups)
 	c.ObservedGeneration, c.LastTransitionTime = s.kvc.Generation, now
@@ -308,10 +308,10 @@ func (s *scope) reportEarlierBackups(conditions *[]metav1.Condition, now metav1.
 // readBack says more of good backups. It has nothing that moves on with the log.
 func readBack(s *cluster.BackupsStatus) (more string) {
 	if s.Settings.LogSeconds > 0 {
-		more = ", and any moment since then can be restored"
+		more = ", and any point in time since then can be restored"
 	}
 	if at := lastVerified(s); at > 0 {
-		more += "; one was read back whole at " + clockTime(at)
+		more += "; a backup was last verified at " + clockTime(at)
 	}
 	return more
 }

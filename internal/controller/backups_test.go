@@ -46,7 +46,7 @@ var _ = Describe("Backups of a KVCluster", func() {
 		Expect(api.Create(ctx, asked("early"))).To(Succeed())
 		Eventually(kvbackups(ctx)).Should(Equal(map[string]string{"early": "False NoSuchCluster"}))
 		b.create(ctx, spec)
-		Expect(b.says(ctx, v1alpha1.ConditionBackedUp, "False CredentialsUnusable")).To(ContainSubstring("there is no Secret bucket"))
+		Expect(b.says(ctx, v1alpha1.ConditionBackedUp, "False CredentialsUnusable")).To(ContainSubstring("Secret bucket not found"))
 		id := b.settles(ctx).Status.ClusterID
 		pods := b.pods(ctx)
 		Expect(environment(b.pod(ctx, 0))).To(HaveKeyWithValue("RINGKV_BACKUP_CREDENTIALS", "/backup-credentials"))

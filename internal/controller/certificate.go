@@ -30,9 +30,9 @@ func (r *Reconciler) checkCertificate(ctx context.Context, s *scope) error {
 	err := r.Reader.Get(ctx, client.ObjectKey{Namespace: s.kvc.Namespace, Name: s.tls.SecretName}, secret)
 	switch {
 	case apierrors.IsNotFound(err):
-		s.noCertificate = fmt.Sprintf("there is no Secret %s: make it with kubectl create secret tls %s --cert=tls.crt --key=tls.key", s.tls.SecretName, s.tls.SecretName)
+		s.noCertificate = fmt.Sprintf("Secret %s not found: create it with kubectl create secret tls %s --cert=tls.crt --key=tls.key", s.tls.SecretName, s.tls.SecretName)
 	case apierrors.IsForbidden(err):
-		s.noCertificate = fmt.Sprintf("the operator may not read Secret %s: bring its role up to date: %v", s.tls.SecretName, err)
+		s.noCertificate = fmt.Sprintf("the operator is not allowed to read Secret %s: update its RBAC role: %v", s.tls.SecretName, err)
 	case err != nil:
 		return fmt.Errorf("read Secret %s: %w", s.tls.SecretName, err)
 	default:
@@ -58,7 +58,7 @@ func unusable(secret *corev1.Secret, auth v1alpha1.ClientAuth) string {
 	}
 	for _, key := range needed {
 		if len(secret.Data[key]) == 0 {
-			return fmt.Sprintf("Secret %s has no %s: spec.tls needs %s", secret.Name, key, strings.Join(needed, ", "))
+			return fmt.Sprintf("Secret %s has no %s: spec.tls requires %s", secret.Name, key, strings.Join(needed, ", "))
 		}
 	}
 	if _, err := pem.Config(); err != nil {

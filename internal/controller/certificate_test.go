@@ -63,7 +63,7 @@ var _ = Describe("TLS of a KVCluster", func() {
 
 		tls := &v1alpha1.TLSSpec{SecretName: "demo-tls", ClientAuth: v1alpha1.ClientAuthRequire, Plain: v1alpha1.PlainAllowed}
 		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.TLS = tls })
-		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True CertificateUnusable")).To(ContainSubstring("there is no Secret demo-tls: make it with kubectl create secret tls"))
+		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True CertificateUnusable")).To(ContainSubstring("Secret demo-tls not found: create it with kubectl create secret tls"))
 		Expect(b.says(ctx, v1alpha1.ConditionAvailable, "True AllPartitionsAvailable")).NotTo(BeEmpty())
 		secret := certified(b.ns, "demo-tls")
 		authority := secret.Data[objects.ClientCAKey]
@@ -108,10 +108,10 @@ var _ = Describe("TLS of a KVCluster", func() {
 		change(secret)
 		Expect(unusable(secret, v1alpha1.ClientAuthRequire)).To(ContainSubstring(says))
 	},
-		Entry("no certificate", func(s *corev1.Secret) { delete(s.Data, "tls.crt") }, "Secret demo-tls has no tls.crt: spec.tls needs tls.crt, tls.key, ca.crt"),
+		Entry("no certificate", func(s *corev1.Secret) { delete(s.Data, "tls.crt") }, "Secret demo-tls has no tls.crt: spec.tls requires tls.crt, tls.key, ca.crt"),
 		Entry("no key", func(s *corev1.Secret) { s.Data["tls.key"] = nil }, "has no tls.key"),
-		Entry("a certificate that is none", func(s *corev1.Secret) { s.Data["tls.crt"] = []byte("x") }, "cannot be used: the certificate and its key"),
+		Entry("a certificate that is none", func(s *corev1.Secret) { s.Data["tls.crt"] = []byte("x") }, "cannot be used: load the certificate and key"),
 		Entry("the key of another", func(s *corev1.Secret) { s.Data["tls.key"] = certified("shop", "other").Data["tls.key"] }, "does not match"),
-		Entry("authorities that are none", func(s *corev1.Secret) { s.Data["ca.crt"] = []byte("x") }, "the authorities of clients"),
+		Entry("authorities that are none", func(s *corev1.Secret) { s.Data["ca.crt"] = []byte("x") }, "the client CA certificates"),
 	)
 })

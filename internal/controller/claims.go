@@ -92,7 +92,7 @@ func (r *Reconciler) deleteClaim(ctx context.Context, s *scope, ordinal int, cla
 	if err != nil {
 		return err
 	}
-	r.event(s, corev1.EventTypeNormal, "VolumeDeleted", "ScaleIn", "%s is deleted (storage.whenScaled is Delete); %s", claim.Name, claim.Annotations[annotationLeft])
+	r.event(s, corev1.EventTypeNormal, "VolumeDeleted", "ScaleIn", "deleted %s (storage.whenScaled is Delete); %s", claim.Name, claim.Annotations[annotationLeft])
 	return nil
 }
 
@@ -157,15 +157,15 @@ func (r *Reconciler) resizeVolume(ctx context.Context, s *scope, claim *corev1.P
 	err = r.Patch(ctx, claim, client.MergeFrom(before))
 	switch lower := size.Cmp(asked) < 0; {
 	case err == nil && lower:
-		r.event(s, corev1.EventTypeNormal, "VolumeGrows", "Resize", "%s no longer asks for %s, which it did not get", claim.Name, asked.String())
+		r.event(s, corev1.EventTypeNormal, "VolumeGrows", "Resize", "canceled the pending expansion of %s to %s", claim.Name, asked.String())
 	case err == nil:
-		r.event(s, corev1.EventTypeNormal, "VolumeGrows", "Resize", "%s grows from %s to %s", claim.Name, claim.Status.Capacity.Storage(), size.String())
+		r.event(s, corev1.EventTypeNormal, "VolumeGrows", "Resize", "expanding %s from %s to %s", claim.Name, claim.Status.Capacity.Storage(), size.String())
 	case lower && apierrors.IsInvalid(err):
-		s.refuse(reasonStorageRefused, fmt.Sprintf("%s has %s and still asks for %s: only Kubernetes 1.32 and later can take that back; upgrade it, or replace this volume (%v)",
+		s.refuse(reasonStorageRefused, fmt.Sprintf("%s has %s but still requests %s: canceling an expansion requires Kubernetes 1.32 or later; upgrade Kubernetes, or replace this volume (%v)",
 			claim.Name, claim.Status.Capacity.Storage(), asked.String(), err))
 		return true, nil
 	case apierrors.IsInvalid(err), apierrors.IsForbidden(err):
-		s.refuse(reasonStorageRefused, fmt.Sprintf("%s cannot grow to %s; set storage.size back to %s, or mend the cause: %v",
+		s.refuse(reasonStorageRefused, fmt.Sprintf("cannot expand %s to %s; set storage.size back to %s, or fix the cause: %v",
 			claim.Name, size.String(), claim.Status.Capacity.Storage(), err))
 		return true, nil
 	default:
@@ -214,7 +214,7 @@ func (r *Reconciler) renewClaims(ctx context.Context, s *scope) (bool, error) {
 			return false, fmt.Errorf("replace StatefulSet %s: %w", set.Name, err)
 		}
 		r.applier.forget(set.UID)
-		r.event(s, corev1.EventTypeNormal, "VolumesRequested", "Create", "volumes are requested again: spec.storage changed before all of them were there")
+		r.event(s, corev1.EventTypeNormal, "VolumesRequested", "Create", "recreating the volume claims: spec.storage changed before all volumes were provisioned")
 		return true, nil
 	}
 	for _, claim := range s.claims {

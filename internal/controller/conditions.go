@@ -129,7 +129,7 @@ func (s situation) available() verdict {
 	case s.deleting:
 		return no(reasonDeleting, "the cluster is being deleted")
 	case s.restart.stopped:
-		return no(reasonStopped, "spec.stopped is set: there are no nodes")
+		return no(reasonStopped, "spec.stopped is set: no nodes are running")
 	case p == nil:
 		return s.notObserved()
 	case s.restoring != nil:
@@ -137,15 +137,15 @@ func (s situation) available() verdict {
 	case !p.Initialized:
 		return no(reasonStarting, "%s", s.startingMessage())
 	case s.locked:
-		return no(reasonStarting, "clients cannot log in yet: the nodes do not know who may")
+		return no(reasonStarting, "clients cannot log in yet: the nodes have not received the user list")
 	case p.Health.AllAvailable() || s.electing:
-		return yes(reasonAllPartitionsAvailable, "every partition has a leader that a quorum follows")
+		return yes(reasonAllPartitionsAvailable, "every partition has a leader and a quorum")
 	case s.restart.starting:
 		return no(reasonStarting, "%s", s.startingMessage())
 	case s.cutOff() != "":
 		return unknown(reasonNodesUnreachable, "%d of %d partitions are known to be available; %s", p.Health.Available, p.Health.Partitions, s.cutOff())
 	default:
-		return no(reasonPartitionsUnavailable, "%d of %d partitions have no leader that a quorum follows%s", p.Health.Partitions-p.Health.Available, p.Health.Partitions, s.because())
+		return no(reasonPartitionsUnavailable, "%d of %d partitions have no leader with a quorum%s", p.Health.Partitions-p.Health.Available, p.Health.Partitions, s.because())
 	}
 }
 
@@ -160,9 +160,9 @@ func (s situation) progressing() verdict {
 	case s.restart.stopped && len(s.pods) > 0:
 		return yes(reasonStopping, "%d pods are stopping", len(s.pods))
 	case s.restart.stopped:
-		return no(reasonStopped, "the volumes and the cluster's record are kept; set spec.stopped to false to start it")
+		return no(reasonStopped, "the volumes and the cluster record are kept; set spec.stopped to false to start the cluster")
 	case s.restart.stopWaits != "":
-		return yes(reasonStopping, "the pods stop when every copy is whole: %s", s.restart.stopWaits)
+		return yes(reasonStopping, "the pods will stop once all replicas are in sync: %s", s.restart.stopWaits)
 	case s.restart.replacing != "":
 		return yes(reasonReplacingVolume, "%s", s.restart.replacing)
 	case len(obstacles) > 0:
@@ -176,15 +176,15 @@ func (s situation) progressing() verdict {
 	case s.cutOff() != "" && !s.anyUp():
 		return unknown(reasonNodesUnreachable, "%s", s.cutOff())
 	case s.paused && p.Progress.Active && p.Progress.Running == 0:
-		return no(reasonPaused, "%d moves wait: spec.rebalance.paused is set", p.Progress.MovesTotal-p.Progress.MovesDone)
+		return no(reasonPaused, "%d moves are pending: spec.rebalance.paused is set", p.Progress.MovesTotal-p.Progress.MovesDone)
 	case p.Progress.Splitting != "":
 		return yes(reasonSplitting, "%s", p.Progress.Splitting)
 	case p.Progress.Active || p.Progress.Cleanups > 0:
 		return yes(reasonMoving, "%s", s.movingMessage())
 	case s.replicas > s.wanted || s.has(cluster.MemberLeaving):
-		return yes(reasonScalingIn, "%d nodes are wanted, %d have a pod%s", s.wanted, max(s.replicas, len(s.pods)), s.keptMessage())
+		return yes(reasonScalingIn, "scaling in to %d nodes, %d still have a pod%s", s.wanted, max(s.replicas, len(s.pods)), s.keptMessage())
 	case len(s.pods) < s.replicas || len(s.joining()) > 0:
-		return yes(reasonScalingOut, "%d nodes are wanted; not yet members: %s", s.wanted, list(s.joining()))
+		return yes(reasonScalingOut, "scaling out to %d nodes; not yet members: %s", s.wanted, list(s.joining()))
 	case len(s.pods) > s.replicas:
 		return yes(reasonScalingIn, "%d pods are stopping", len(s.pods)-s.replicas)
 	case len(s.restart.pending) > 0:
@@ -194,7 +194,7 @@ func (s situation) progressing() verdict {
 	case len(s.notReady()) > 0:
 		return yes(reasonPodsStarting, "not ready: %s", list(s.notReady()))
 	default:
-		return no(reasonComplete, "the cluster is as the spec asks")
+		return no(reasonComplete, "the cluster matches its spec")
 	}
 }
 
@@ -207,7 +207,7 @@ func (s situation) rebalanced() verdict {
 	case s.deleting:
 		return no(reasonDeleting, "the cluster is being deleted")
 	case s.restart.stopped:
-		return no(reasonStopped, "the nodes are stopped, so nobody can say what the volumes hold")
+		return no(reasonStopped, "the nodes are stopped, so the state of the replicas is unknown")
 	case p == nil:
 		return s.notObserved()
 	case s.restoring != nil:
@@ -223,28 +223,28 @@ func (s situation) rebalanced() verdict {
 	case len(obstacles) > 0:
 		return no(obstacles[0].reason, "%s", inWords(obstacles))
 	case p.Progress.Active && s.paused && p.Progress.Running == 0:
-		return no(reasonPaused, "%d moves wait: spec.rebalance.paused is set", p.Progress.MovesTotal-p.Progress.MovesDone)
+		return no(reasonPaused, "%d moves are pending: spec.rebalance.paused is set", p.Progress.MovesTotal-p.Progress.MovesDone)
 	case p.Progress.Splitting != "":
 		return no(reasonSplitting, "%s", p.Progress.Splitting)
 	case p.Progress.Active || p.Progress.Cleanups > 0:
 		return no(reasonMoving, "%s", s.movingMessage())
 	case s.replicas > s.wanted || s.has(cluster.MemberLeaving):
-		return no(reasonScalingIn, "%d nodes are wanted, %d have a pod%s", s.wanted, s.replicas, s.keptMessage())
+		return no(reasonScalingIn, "scaling in to %d nodes, %d still have a pod%s", s.wanted, s.replicas, s.keptMessage())
 	case len(s.joining()) > 0:
 		return no(reasonScalingOut, "not yet members: %s", list(s.joining()))
 	case !p.Health.AllFull() && s.restart.settling:
 		// The nodes elect: what was whole a moment ago still is.
 	case !p.Health.AllAvailable():
-		return unknown(reasonNodesUnreachable, "who holds %d of %d partitions is not known: they have no leader that answers", p.Health.Partitions-p.Health.Available, p.Health.Partitions)
+		return unknown(reasonNodesUnreachable, "the replicas of %d of %d partitions are unknown: they have no reachable leader", p.Health.Partitions-p.Health.Available, p.Health.Partitions)
 	case !p.Health.AllFull():
-		return no(reasonCopiesMissing, "%d of %d partitions cannot show that all their copies are whole%s", p.Health.Partitions-p.Health.Full, p.Health.Partitions, touchNothing)
+		return no(reasonCopiesMissing, "%d of %d partitions are not confirmed to have all replicas in sync%s", p.Health.Partitions-p.Health.Full, p.Health.Partitions, touchNothing)
 	}
-	return yes(reasonBalanced, "every partition is where the ring wants it, with all its copies (epoch %d)", p.Epoch)
+	return yes(reasonBalanced, "every partition is fully replicated on its assigned nodes (epoch %d)", p.Epoch)
 }
 
 func (s situation) notObserved() verdict {
 	if s.planeErr != "" {
 		return unknown(string(coordinator.ReasonRecordUnreadable), "%s", s.planeErr)
 	}
-	return unknown(reasonNotObserved, "the operator has not looked at the nodes yet")
+	return unknown(reasonNotObserved, "the operator has not observed the nodes yet")
 }

@@ -121,7 +121,7 @@ func TestEverySituationHasItsConditions(t *testing.T) {
 		"moving": {calm().moving(),
 			[4]string{"True AllPartitionsAvailable", "True Moving", "False Moving", "False AsExpected"}, "4 of 10 moves are done (left: Balance 6)"},
 		"paused": {with(calm().moving(), func(s *situation) { s.paused = true; s.plane.Progress.Running = 0 }),
-			[4]string{"True AllPartitionsAvailable", "False Paused", "False Paused", "False AsExpected"}, "6 moves wait"},
+			[4]string{"True AllPartitionsAvailable", "False Paused", "False Paused", "False AsExpected"}, "6 moves are pending"},
 		"paused, the last moves end": {with(calm().moving(), func(s *situation) { s.paused = true }),
 			[4]string{"True AllPartitionsAvailable", "True Moving", "False Moving", "False AsExpected"}, ""},
 		"no room": {calm().blocked(coordinator.ReasonNotEnoughRoom, "demo-0 is full"),
@@ -131,33 +131,33 @@ func TestEverySituationHasItsConditions(t *testing.T) {
 			s.plane.Members[2].State = cluster.MemberLeaving
 			s.plane.Kept = []coordinator.Removal{{Seat: "demo-2", Proof: []coordinator.Check{{Name: "HoldsNothing", Message: "demo-2 holds 3 replicas"}}}}
 		}),
-			[4]string{"True AllPartitionsAvailable", "True ScalingIn", "False ScalingIn", "False AsExpected"}, "demo-2 stays until proven empty: demo-2 holds 3 replicas"},
+			[4]string{"True AllPartitionsAvailable", "True ScalingIn", "False ScalingIn", "False AsExpected"}, "demo-2 is kept until it is confirmed empty: demo-2 holds 3 replicas"},
 		"a pod is to come": {with(calm(), func(s *situation) {
 			s.wanted, s.replicas = 4, 4
 			s.plane.Members = append(s.plane.Members, coordinator.MemberStatus{Name: "demo-3"})
 		}),
 			[4]string{"True AllPartitionsAvailable", "True ScalingOut", "False ScalingOut", "False AsExpected"}, "not yet members: demo-3"},
 		"a pod is replaced": {with(calm(), func(s *situation) { s.pods[1] = pod("demo-1", stopping) }),
-			[4]string{"True AllPartitionsAvailable", "True PodsStarting", "False CopiesMissing", "False AsExpected"}, "partitions lack a copy: demo-1 is stopping. Take no other pod or volume away"},
+			[4]string{"True AllPartitionsAvailable", "True PodsStarting", "False CopiesMissing", "False AsExpected"}, "partitions are missing a replica: demo-1 is stopping. Do not remove another pod or volume"},
 		"a pod is gone": {with(calm(), func(s *situation) { delete(s.pods, 1) }),
 			[4]string{"True AllPartitionsAvailable", "True ScalingOut", "False CopiesMissing", "False AsExpected"}, "demo-1 has no pod"},
 		"a volume is about to go": {with(calm(), func(s *situation) { s.restart.doomed = []string{"demo-1"} }),
-			[4]string{"True AllPartitionsAvailable", "False Complete", "False CopiesMissing", "False AsExpected"}, "demo-1 loses its volume"},
+			[4]string{"True AllPartitionsAvailable", "False Complete", "False CopiesMissing", "False AsExpected"}, "demo-1 is losing its volume"},
 		"a copy is behind": {with(calm(), func(s *situation) { s.plane.Health.Full, s.plane.Health.Lacking = 63, map[string]int{"demo-2": 1} }),
-			[4]string{"True AllPartitionsAvailable", "False Complete", "False CopiesMissing", "False AsExpected"}, "demo-2 does not answer, or its copies are not whole (partitions: 1)"},
+			[4]string{"True AllPartitionsAvailable", "False Complete", "False CopiesMissing", "False AsExpected"}, "demo-2 is not responding, or its replicas are not in sync (partitions: 1)"},
 		"a copy is behind for long": {with(calm(), func(s *situation) {
 			s.plane.Health.Full, s.plane.Health.Lacking, s.restart.missingLong = 63, map[string]int{"demo-2": 1}, true
 		}),
 			[4]string{"True AllPartitionsAvailable", "False Complete", "False CopiesMissing", "True CopiesMissing"}, ""},
 		"nobody can say that all is whole": {with(calm(), func(s *situation) { s.plane.Health.Full = 63 }),
-			[4]string{"True AllPartitionsAvailable", "False Complete", "False CopiesMissing", "False AsExpected"}, "1 of 64 partitions cannot show"},
+			[4]string{"True AllPartitionsAvailable", "False Complete", "False CopiesMissing", "False AsExpected"}, "1 of 64 partitions are not confirmed"},
 		"a pod starts": {with(calm().silent(1), func(s *situation) { s.pods[1] = pod("demo-1", starting) }),
 			[4]string{"True AllPartitionsAvailable", "True PodsStarting", "False CopiesMissing", "False AsExpected"}, "not ready: demo-1"},
 		"a pod starts and starts": {with(calm().silent(1), func(s *situation) {
 			s.pods[1] = pod("demo-1", starting)
 			s.restart.now = noon.Add(startGrace)
 		}),
-			[4]string{"True AllPartitionsAvailable", "True PodsStarting", "False CopiesMissing", "True NodesDown"}, "demo-1: it has not answered since 11:59:00 UTC"},
+			[4]string{"True AllPartitionsAvailable", "True PodsStarting", "False CopiesMissing", "True NodesDown"}, "demo-1: not responding since 11:59:00 UTC"},
 		"a pod waits for its volume at first": {with(calm().silent(1), func(s *situation) {
 			s.pods[1] = pod("demo-1", unschedulable)
 			s.pods[1].CreationTimestamp.Time = noon.Add(-time.Second)
@@ -190,7 +190,7 @@ func TestEverySituationHasItsConditions(t *testing.T) {
 		"moves wait and wait": {with(calm().moving().blocked(coordinator.ReasonWaiting, "demo-1 is being drained"), func(s *situation) { s.restart.waitsLong = true }),
 			[4]string{"True AllPartitionsAvailable", "False Waiting", "False Waiting", "True Waiting"}, "demo-1 is being drained"},
 		"about to stop": {with(calm().silent(1), func(s *situation) { s.restart.stopWaits = "demo-1 is away" }),
-			[4]string{"True AllPartitionsAvailable", "True Stopping", "False CopiesMissing", "True NodesDown"}, "the pods stop when every copy is whole: demo-1 is away"},
+			[4]string{"True AllPartitionsAvailable", "True Stopping", "False CopiesMissing", "True NodesDown"}, "the pods will stop once all replicas are in sync: demo-1 is away"},
 		"stopping": {with(calm().silent(1), func(s *situation) { s.restart.stopped = true }),
 			[4]string{"False Stopped", "True Stopping", "False Stopped", "False Stopped"}, "3 pods are stopping"},
 		"stopped": {with(calm(), func(s *situation) {
@@ -200,7 +200,7 @@ func TestEverySituationHasItsConditions(t *testing.T) {
 		"its first leaders are elected": {with(calm(), func(s *situation) { s.plane.Health.Available, s.plane.Health.Full, s.restart.starting = 0, 0, true }),
 			[4]string{"False Starting", "True Starting", "False Starting", "False Starting"}, ""},
 		"nobody answers, though ready": {with(calm().silent(0).silent(1).silent(2), func(s *situation) { s.plane.Health = coordinator.Health{Partitions: 64} }),
-			[4]string{"Unknown NodesUnreachable", "Unknown NodesUnreachable", "Unknown NodesUnreachable", "Unknown NodesUnreachable"}, "not seen by the operator"},
+			[4]string{"Unknown NodesUnreachable", "Unknown NodesUnreachable", "Unknown NodesUnreachable", "Unknown NodesUnreachable"}, "unreachable from the operator"},
 		"nobody answers, and nobody is ready": {with(calm().silent(0).silent(1).silent(2), func(s *situation) {
 			s.plane.Health = coordinator.Health{Partitions: 64}
 			s.pods = map[int]*corev1.Pod{0: pod("demo-0", starting), 1: pod("demo-1", starting), 2: pod("demo-2", starting)}
@@ -215,7 +215,7 @@ func TestEverySituationHasItsConditions(t *testing.T) {
 		"restarting": {with(calm(), func(s *situation) {
 			s.restart.restart = restart{pending: []string{"demo-1"}, waiting: "demo-2 is not ready"}
 		}),
-			[4]string{"True AllPartitionsAvailable", "True Restarting", "True Balanced", "False AsExpected"}, "to be restarted: demo-1; waiting, since demo-2 is not ready"},
+			[4]string{"True AllPartitionsAvailable", "True Restarting", "True Balanced", "False AsExpected"}, "pending restart: demo-1; waiting because demo-2 is not ready"},
 		"growing volumes": {with(calm(), func(s *situation) { s.growing = []string{"data-demo-0 grows"} }),
 			[4]string{"True AllPartitionsAvailable", "True ResizingVolumes", "True Balanced", "False AsExpected"}, "data-demo-0 grows"},
 		"a node complains": {with(calm(), func(s *situation) { s.plane.Members[2].Problems = []string{"the disk is full"} }),

@@ -32,7 +32,7 @@ func (r *Reconciler) coordinate(ctx context.Context, s *scope) error {
 			return err
 		}
 		s.planeErr = err.Error()
-		ctrl.LoggerFrom(ctx).Error(err, "the coordinator's record cannot be read")
+		ctrl.LoggerFrom(ctx).Error(err, "cannot read the cluster record")
 		return nil
 	}
 	if !s.atRest() { // else there is nobody to ask
@@ -76,7 +76,7 @@ func (r *Reconciler) coordinate(ctx context.Context, s *scope) error {
 		return fmt.Errorf("coordinate: %w", err)
 	default:
 		s.planeErr = err.Error()
-		ctrl.LoggerFrom(ctx).Error(err, "the coordinator cannot make its pass")
+		ctrl.LoggerFrom(ctx).Error(err, "coordinator pass failed")
 		return nil
 	}
 	s.plane = &result
@@ -138,7 +138,7 @@ func (r *Reconciler) zone(ctx context.Context, pod *corev1.Pod) (string, bool) {
 	node := &metav1.PartialObjectMetadata{}
 	node.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Node"))
 	if err := r.Get(ctx, types.NamespacedName{Name: pod.Spec.NodeName}, node); err != nil {
-		ctrl.LoggerFrom(ctx).V(1).Info("the zone of a pod cannot be told", "pod", pod.Name, "node", pod.Spec.NodeName, "error", err.Error())
+		ctrl.LoggerFrom(ctx).V(1).Info("cannot determine the zone of a pod", "pod", pod.Name, "node", pod.Spec.NodeName, "error", err.Error())
 		return "", false
 	}
 	return node.Labels[corev1.LabelTopologyZone], true

@@ -32,11 +32,11 @@ func hashes(secret *corev1.Secret) (rules []string, lineBreak bool, err error) {
 		lineBreak = lineBreak || password != content
 		switch n := utf8.RuneCountInString(password); {
 		case n == 0 && key == objects.PasswordKey:
-			return nil, false, refusal{reasonCredentialsUnusable, fmt.Sprintf("Secret %s has no %s, or an empty one: it needs at least %d characters", secret.Name, key, leastPassword)}
+			return nil, false, refusal{reasonCredentialsUnusable, fmt.Sprintf("Secret %s has a missing or empty %s: it must have at least %d characters", secret.Name, key, leastPassword)}
 		case n == 0:
 			continue
 		case n < leastPassword:
-			return nil, false, refusal{reasonCredentialsUnusable, fmt.Sprintf("%s in Secret %s has %d characters: it needs at least %d", key, secret.Name, n, leastPassword)}
+			return nil, false, refusal{reasonCredentialsUnusable, fmt.Sprintf("%s in Secret %s has %d characters: it must have at least %d", key, secret.Name, n, leastPassword)}
 		}
 		sum := sha256.Sum256([]byte(password))
 		rules = append(rules, "#"+hex.EncodeToString(sum[:]))

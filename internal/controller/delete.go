@@ -102,7 +102,7 @@ func (r *Reconciler) deleteData(ctx context.Context, s *scope, record *corev1.Co
 	if err := r.Delete(ctx, record, client.Preconditions{UID: &record.UID}); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("delete ConfigMap %s: %w", record.Name, err)
 	}
-	r.event(s, corev1.EventTypeNormal, "DataDeleted", "Delete", "%d volumes and the cluster's record are deleted", len(s.claims))
+	r.event(s, corev1.EventTypeNormal, "DataDeleted", "Delete", "deleted %d volumes and the cluster record", len(s.claims))
 	return nil
 }
 
@@ -124,7 +124,7 @@ func (r *Reconciler) keepRecord(ctx context.Context, s *scope, record *corev1.Co
 	if err := r.retainPassword(ctx, s, record); err != nil && refused(err) == nil { // refused in a namespace that is being deleted
 		return err
 	}
-	r.event(s, corev1.EventTypeNormal, "DataRetained", "Delete", "%d volumes and the cluster's record stay: a KVCluster of this name takes them up again", len(s.claims))
+	r.event(s, corev1.EventTypeNormal, "DataRetained", "Delete", "retained %d volumes and the cluster record: a new KVCluster with this name will reuse them", len(s.claims))
 	return nil
 }
 

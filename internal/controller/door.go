@@ -73,8 +73,8 @@ func (p *planes) get(key types.NamespacedName) *plane {
 const doorTimeout = 4 * time.Second
 
 var (
-	errNoDoor    = errors.New("the nodes do not answer, or have not started")
-	errUnguarded = errors.New("the nodes do not have TLS between them yet")
+	errNoDoor    = errors.New("the nodes are not responding, or have not started")
+	errUnguarded = errors.New("TLS between nodes is not enabled yet")
 )
 
 // ask has one node after the other do something until one has an answer. What has hashes in it

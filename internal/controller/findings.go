@@ -88,7 +88,7 @@ func (s situation) degraded() verdict {
 	case s.deleting:
 		return no(reasonDeleting, "the cluster is being deleted")
 	case s.restart.stopped:
-		return no(reasonStopped, "the cluster is stopped as spec.stopped asks")
+		return no(reasonStopped, "the cluster is stopped because spec.stopped is set")
 	}
 	if findings := s.findings(); len(findings) > 0 {
 		return yes(findings[0].reason, "%s", inWords(findings))
@@ -104,7 +104,7 @@ func (s situation) degraded() verdict {
 	if available := s.available(); available.status == metav1.ConditionUnknown {
 		return available
 	}
-	return no(reasonAsExpected, "nothing is wrong")
+	return no(reasonAsExpected, "no problems found")
 }
 
 // findings are all that is wrong, the worst first.
@@ -122,7 +122,7 @@ func (s situation) findings() []refusal {
 		add(available.reason, available.message)
 	}
 	if lost := s.unexpectedlyLost(); len(lost) > 0 {
-		add(reasonVolumeLost, "the volume of "+list(lost)+" is lost; its copies are made anew from the others")
+		add(reasonVolumeLost, "the volume of "+list(lost)+" is lost; its replicas are being rebuilt from the other nodes")
 	}
 	down := s.down(available.status == metav1.ConditionUnknown)
 	if len(down) > 0 {

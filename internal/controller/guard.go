@@ -24,12 +24,12 @@ func (r *Reconciler) decideGuard(_ context.Context, s *scope) error {
 	if s.guard != nil && live == nil && s.statefulSet != nil {
 		why := "spec.peerTLS is set"
 		if s.kvc.Spec.PeerTLS == nil {
-			why = "spec.access is set, and passwords must not be readable between the nodes"
+			why = "spec.access is set, so traffic between nodes must be encrypted to protect passwords"
 		}
-		r.event(s, corev1.EventTypeNormal, "PeerTLSBegins", "Guard", "the pods get certificates, one at a time: %s", why)
+		r.event(s, corev1.EventTypeNormal, "PeerTLSBegins", "Guard", "enabling TLS between nodes, one pod at a time: %s", why)
 	}
 	if s.guard != nil && s.guard.AllowPlain && !live.AllowPlain || s.guard == nil && live != nil && !live.AllowPlain {
-		r.event(s, corev1.EventTypeNormal, "PeerTLSEnds", "Guard", "the pods give their certificates back, one at a time: spec.peerTLS asks for none any more")
+		r.event(s, corev1.EventTypeNormal, "PeerTLSEnds", "Guard", "disabling TLS between nodes, one pod at a time: spec.peerTLS no longer requires it")
 	}
 	r.tellOldImage(s, live)
 	return nil
@@ -140,10 +140,11 @@ func (s *scope) oldImage() string {
 			continue
 		}
 		if n, ok := s.heard[name]; ok && len(n.PeerTLS.Authorities) == 0 {
-			return fmt.Sprintf("image %s knows neither TLS between nodes nor logins: everybody is served as before. Name a newer one in spec.image", image)
+			return fmt.Sprintf("image %s supports neither TLS between nodes nor authentication, so all clients are still served: set spec.image to a newer image", image)
 		}
 		if objects.StoppedAtLogin(pod) {
-			return fmt.Sprintf("image %s knows no logins, so its nodes are not started: name a newer one in spec.image, or set spec.access.mode to Open", image)
+			return fmt.Sprintf("image %s does not support authentication, so its nodes are not started: "+
+				"set spec.image to a newer image, or set spec.access.mode to Open", image)
 		}
 	}
 	return ""

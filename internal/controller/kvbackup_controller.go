@@ -101,7 +101,7 @@ func (r *backupReconciler) showOthers(ctx context.Context, f backupFacts, shown 
 		b.Finalizers = []string{finalizer}
 		err := r.Create(ctx, b, client.FieldOwner(fieldOwner))
 		if client.IgnoreAlreadyExists(err) != nil && !apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
-			failures = append(failures, fmt.Errorf("make KVBackup %s: %w", b.Name, err))
+			failures = append(failures, fmt.Errorf("create KVBackup %s: %w", b.Name, err))
 		}
 	}
 	return errors.Join(failures...)
@@ -123,21 +123,21 @@ type backupFacts struct {
 func (r *backupReconciler) facts(ctx context.Context, kvc *v1alpha1.KVCluster) (backupFacts, error) {
 	switch {
 	case kvc == nil || !kvc.DeletionTimestamp.IsZero():
-		return backupFacts{why: refusal{userNoSuchCluster, "there is no such KVCluster in this namespace"}}, nil
+		return backupFacts{why: refusal{userNoSuchCluster, "the KVCluster does not exist in this namespace"}}, nil
 	case kvc.Spec.Backup == nil:
-		return backupFacts{why: refusal{reasonNoPlace, fmt.Sprintf("KVCluster %s has no spec.backup, which says where backups go", kvc.Name)}}, nil
+		return backupFacts{why: refusal{reasonNoPlace, fmt.Sprintf("KVCluster %s has no backup location: set spec.backup", kvc.Name)}}, nil
 	}
 	f := backupFacts{kvc: kvc}
 	status, err := r.backupsOf(ctx, client.ObjectKeyFromObject(kvc), backupWatch)
 	place := placeOf(&kvc.Spec.Backup.BackupPlace, kvc.Spec.Backup.Encryption, objects.BackupURL)
 	switch {
 	case err != nil:
-		f.why = refusal{reasonNodesUnreachable, fmt.Sprintf("the nodes of KVCluster %s do not say what backups there are: %v", kvc.Name, err)}
+		f.why = refusal{reasonNodesUnreachable, fmt.Sprintf("cannot get the list of backups from the nodes of KVCluster %s: %v", kvc.Name, err)}
 		if c := meta.FindStatusCondition(kvc.Status.Conditions, v1alpha1.ConditionBackedUp); c != nil && c.Status == metav1.ConditionFalse {
 			f.why = refusal{c.Reason, c.Message} // an image that is too old, for instance
 		}
 	case status.Settings.Place != place:
-		f.why = refusal{reasonNotObserved, fmt.Sprintf("the nodes have not looked at %s yet", kvc.Spec.Backup.URL)}
+		f.why = refusal{reasonNotObserved, fmt.Sprintf("the nodes have not read %s yet", kvc.Spec.Backup.URL)}
 	default:
 		f.status = status
 	}
@@ -281,7 +281,7 @@ func (r *backupReconciler) readBackup(ctx context.Context, b *v1alpha1.KVBackup,
 		r.outdateBackups(key)
 	}
 	if err := r.Patch(ctx, b, client.MergeFrom(before)); err != nil {
-		return 0, client.IgnoreNotFound(fmt.Errorf("answer the wish to read KVBackup %s back: %w", b.Name, err))
+		return 0, client.IgnoreNotFound(fmt.Errorf("record the response to the verification request of KVBackup %s: %w", b.Name, err))
 	}
 	return backupWatch, nil
 }
@@ -289,9 +289,9 @@ func (r *backupReconciler) readBackup(ctx context.Context, b *v1alpha1.KVBackup,
 // progressOf says how far work with a backup is.
 func progressOf(p *cluster.BackupProgress, now time.Time) string {
 	if p == nil || p.Total == 0 || p.Done == 0 {
-		return "the backup is being made"
+		return "the backup is in progress"
 	}
-	message := fmt.Sprintf("%d%% of the backup is made", min(99, 100*p.Done/p.Total))
+	message := fmt.Sprintf("the backup is %d%% complete", min(99, 100*p.Done/p.Total))
 	if took := now.Sub(time.UnixMilli(int64(p.Started))); took > 0 && p.Done < p.Total {
 		message += fmt.Sprintf(", about %s left", (time.Duration(float64(took) / float64(p.Done) * float64(p.Total-p.Done))).Round(time.Second))
 	}
@@ -319,16 +319,16 @@ func (r *backupReconciler) startBackup(ctx context.Context, b *v1alpha1.KVBackup
 	var why verdict
 	switch {
 	case err == nil:
-		why, again = no(reasonRunning, "the backup is being made"), backupWatch
+		why, again = no(reasonRunning, "the backup is in progress"), backupWatch
 	case errors.Is(err, errBusy), errors.Is(err, cluster.ErrConflict):
 		r.mu.Lock()
 		delete(r.tried, b.UID)
 		r.mu.Unlock()
-		why, again = no(string(coordinator.ReasonWaiting), "it waits for another backup that is being made"), backupWatch
+		why, again = no(string(coordinator.ReasonWaiting), "waiting for another backup to finish"), backupWatch
 	case known:
-		why = no(string(problem.Reason), "%s. It is tried again every %s", problem.Message, findAgain)
+		why = no(string(problem.Reason), "%s. Retrying every %s", problem.Message, findAgain)
 	default:
-		why = no(reasonNodesUnreachable, "the nodes of KVCluster %s cannot be asked for a backup now: %v", f.kvc.Name, err)
+		why = no(reasonNodesUnreachable, "cannot request a backup from the nodes of KVCluster %s right now: %v", f.kvc.Name, err)
 	}
 	return again, r.writeBackup(ctx, b, b.Status, why)
 }
@@ -348,18 +348,18 @@ const deletePatience = time.Minute
 func (r *backupReconciler) deleteBackup(ctx context.Context, b *v1alpha1.KVBackup, f backupFacts) (time.Duration, error) {
 	larger, err := r.goesWith(ctx, b.Namespace)
 	if err == nil && larger != "" {
-		r.Events.Eventf(b, nil, corev1.EventTypeNormal, "BackupKept", "Delete", "backup %s stays in %s: %s is being deleted, not the backup", backupOf(b), f.kvc.Spec.Backup.URL, larger)
+		r.Events.Eventf(b, nil, corev1.EventTypeNormal, "BackupKept", "Delete", "backup %s is kept in %s: deleting %s does not delete backups", backupOf(b), f.kvc.Spec.Backup.URL, larger)
 		return 0, r.hold(ctx, b, false)
 	}
 	if found := f.find(backupOf(b)); err == nil && !forcedDeletion(b) {
 		switch {
 		case f.status == nil || f.status.Looked == 0:
-			err = errors.New("it may be one of the last: the nodes have not listed the backups")
+			err = errors.New("it may be one of the last backups, and the nodes have not listed them")
 		case found == nil || !good(found):
 		case f.pruning.wait > 0:
 			return f.pruning.wait, nil
 		case f.pruning.spare != "":
-			const message = "backup %s stays in %s, since %s. To delete it anyway: kubectl kv backup rm %s"
+			const message = "backup %s is kept in %s because %s. To delete it anyway: kubectl kv backup rm %s"
 			for _, about := range []client.Object{b, f.kvc} {
 				r.Events.Eventf(about, nil, corev1.EventTypeWarning, "BackupKept", "Delete", message,
 					found.Name, f.kvc.Spec.Backup.URL, f.pruning.spare, found.Name)
@@ -384,7 +384,7 @@ func (r *backupReconciler) deleteBackup(ctx context.Context, b *v1alpha1.KVBacku
 	if one := r.planes.get(client.ObjectKeyFromObject(f.kvc)); one != nil && f.status != nil {
 		one.backups.doubt(f.status.Looked)
 	}
-	r.Events.Eventf(b, nil, corev1.EventTypeWarning, "BackupKept", "Delete", "backup %s stays in %s, since it cannot be deleted now: %v", backupOf(b), f.kvc.Spec.Backup.URL, err)
+	r.Events.Eventf(b, nil, corev1.EventTypeWarning, "BackupKept", "Delete", "backup %s is kept in %s because it cannot be deleted right now: %v", backupOf(b), f.kvc.Spec.Backup.URL, err)
 	return 0, r.hold(ctx, b, false)
 }
 
@@ -406,7 +406,7 @@ func (r *Reconciler) leaving(ctx context.Context, version, kind, name string) (s
 	case apierrors.IsNotFound(err), err == nil && o.DeletionTimestamp != nil:
 		return kind + " " + name, nil
 	case err != nil:
-		return "", fmt.Errorf("see whether %s %s is being deleted: %w", kind, name, err)
+		return "", fmt.Errorf("check whether %s %s is being deleted: %w", kind, name, err)
 	}
 	return "", nil
 }
@@ -421,9 +421,9 @@ func shownBackup(kvc *v1alpha1.KVCluster, found *cluster.Backup) v1alpha1.KVBack
 
 func wholeBackup(found *cluster.Backup) verdict {
 	if found.Damage != "" {
-		return no(string(cluster.BackupDamaged), "it cannot be restored: %s", found.Damage)
+		return no(string(cluster.BackupDamaged), "the backup cannot be restored: %s", found.Damage)
 	}
-	return yes(reasonRestorable, "it is whole")
+	return yes(reasonRestorable, "the backup is complete")
 }
 
 // writeBackup brings the status of a KVBackup up to date, unless somebody else has since it was read:
@@ -464,7 +464,7 @@ func (r *backupReconciler) setup(mgr manager.Manager, concurrency int) error {
 		WithOptions(controller.Options{MaxConcurrentReconciles: concurrency}).
 		Complete(r)
 	if err != nil {
-		return fmt.Errorf("set up the controller of backups: %w", err)
+		return fmt.Errorf("set up the KVBackup controller: %w", err)
 	}
 	return nil
 }

@@ -78,15 +78,15 @@ func TestBackedUpSaysWhetherTheClusterCouldBeRestored(t *testing.T) {
 		s          situation
 		want, text string
 	}{
-		"all is well": {well, "True Restorable", "the newest backup is of 2026-01-01 12:00:00 UTC"},
+		"all is well": {well, "True Restorable", "the newest backup was taken at 2026-01-01 12:00:00 UTC"},
 		"it was read back": {says(func(s *cluster.BackupsStatus) { s.Backups[0].Verified = cluster.MillisOf(noon.Add(time.Hour)) }),
-			"True Restorable", "; one was read back whole at 2026-01-01 13:00:00 UTC"},
+			"True Restorable", "; a backup was last verified at 2026-01-01 13:00:00 UTC"},
 		"half a backup is none": {says(func(s *cluster.BackupsStatus) { s.Backups[0].Incomplete, s.Next = true, cluster.MillisOf(noon) }),
-			"False FirstBackup", "the first one is made at 2026-01-01 12:00:00 UTC"},
-		"no backup, no schedule": {says(func(s *cluster.BackupsStatus) { s.Backups = nil }), "False BackupNotFound", "ask for one"},
+			"False FirstBackup", "the first is scheduled for 2026-01-01 12:00:00 UTC"},
+		"no backup, no schedule": {says(func(s *cluster.BackupsStatus) { s.Backups = nil }), "False BackupNotFound", "create a KVBackup"},
 		"the bucket is away": {says(func(s *cluster.BackupsStatus) {
 			s.Problem = &cluster.BackupProblem{Reason: cluster.BackupBucketUnreachable, Message: "s3 does not answer"}
-		}), "False BucketUnreachable", "s3 does not answer. The newest whole backup is of 2026-01-01"},
+		}), "False BucketUnreachable", "s3 does not answer. The newest complete backup was taken at 2026-01-01"},
 		"it is damaged":                {says(func(s *cluster.BackupsStatus) { s.Backups[0].Damage = "an object is gone" }), "False BackupDamaged", "an object is gone"},
 		"nobody has looked":            {says(func(s *cluster.BackupsStatus) { s.Looked = 0 }), "Unknown NotObserved", ""},
 		"the place is about to change": {says(func(s *cluster.BackupsStatus) { s.Settings.Place.URL = "s3://old" }), "Unknown NotObserved", "s3://acme"},

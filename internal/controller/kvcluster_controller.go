@@ -96,7 +96,7 @@ type Reconciler struct {
 type phase func(ctx context.Context, s *scope) error
 
 // errBusy ends a pass that has to come again soon.
-var errBusy = errors.New("other KVClusters of the namespace are waiting for their nodes")
+var errBusy = errors.New("other KVClusters in the namespace are waiting for their nodes")
 
 // Reconcile makes one pass over one KVCluster.
 func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ctrl.Result, err error) {
@@ -176,7 +176,7 @@ func (r *Reconciler) markBeforeShrinking(ctx context.Context, s *scope) error {
 func (r *Reconciler) keepCertificate(ctx context.Context, s *scope) error {
 	err := r.checkCertificate(ctx, s)
 	if err != nil {
-		s.noCertificate = "the certificate cannot be read now"
+		s.noCertificate = "cannot read the certificate right now"
 		if s.statefulSet != nil {
 			s.tls = objects.TLSOf(s.statefulSet)
 		}
@@ -218,7 +218,7 @@ func whenDefined(ctx context.Context, mgr manager.Manager, name string, concurre
 			return setup(mgr, concurrency)
 		}
 		if !told {
-			ctrl.Log.Info("a definition is missing. Apply it as docs/operate/install.md says", "kind", name, "error", err.Error())
+			ctrl.Log.Info("a CRD is not installed; apply it as described in docs/operate/install.md", "kind", name, "error", err.Error())
 		}
 		select {
 		case <-ctx.Done():
@@ -273,7 +273,7 @@ func (r *Reconciler) SetupWithManager(mgr manager.Manager, concurrency int) erro
 	backups := &backupReconciler{Reconciler: r, tried: map[types.UID]time.Time{}}
 	for kind, setup := range map[string]func(manager.Manager, int) error{"KVUser": users.setup, "KVBackup": backups.setup} {
 		if err := mgr.Add(manager.RunnableFunc(func(ctx context.Context) error { return whenDefined(ctx, mgr, kind, concurrency, setup) })); err != nil {
-			return fmt.Errorf("add the controller of %ss: %w", kind, err)
+			return fmt.Errorf("add the %s controller: %w", kind, err)
 		}
 	}
 	return nil

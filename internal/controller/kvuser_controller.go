@@ -91,7 +91,7 @@ func (r *userReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.
 	case err == nil:
 		ready := yes(userInForce, "the user can log in on all nodes")
 		if kvc.Spec.Access == nil {
-			ready.message += fmt.Sprintf(", and who does not log in may do everything: KVCluster %s has no spec.access", kvc.Name)
+			ready.message += fmt.Sprintf(", but unauthenticated clients have full access: KVCluster %s has no spec.access", kvc.Name)
 		}
 		return ctrl.Result{RequeueAfter: secretLook}, r.writeStatus(ctx, u, ready, revision)
 	case errors.Is(err, errBusy):
@@ -109,9 +109,9 @@ func ownerName(u *v1alpha1.KVUser) string { return "KVUser " + u.Namespace + "/"
 func (r *userReconciler) bringIntoForce(ctx context.Context, u *v1alpha1.KVUser, kvc *v1alpha1.KVCluster) (uint64, error) {
 	switch {
 	case u.Name == access.DefaultName:
-		return 0, refusal{userNameTaken, "the user default belongs to the KVCluster: spec.access there sets his password. Choose another name"}
+		return 0, refusal{userNameTaken, "the default user is managed by the KVCluster, whose spec.access sets its password. Choose another name"}
 	case kvc == nil || !kvc.DeletionTimestamp.IsZero():
-		return 0, refusal{userNoSuchCluster, fmt.Sprintf("there is no KVCluster %s in namespace %s", u.Spec.Cluster, u.Namespace)}
+		return 0, refusal{userNoSuchCluster, fmt.Sprintf("KVCluster %s not found in namespace %s", u.Spec.Cluster, u.Namespace)}
 	}
 	rules, err := access.Rights(u.Spec.Rules)
 	if err != nil {
@@ -124,7 +124,7 @@ func (r *userReconciler) bringIntoForce(ctx context.Context, u *v1alpha1.KVUser,
 	var foreign *errNotOurs
 	switch {
 	case errors.Is(err, errNoSecret):
-		return 0, refusal{reasonCredentialsUnusable, fmt.Sprintf("there is no Secret %s: make it with a password", secretOf(u))}
+		return 0, refusal{reasonCredentialsUnusable, fmt.Sprintf("Secret %s not found: create it with a password", secretOf(u))}
 	case errors.As(err, &foreign):
 		return 0, refusal{reasonCredentialsUnusable, foreign.Error()}
 	case err != nil:
@@ -139,10 +139,10 @@ func (r *userReconciler) bringIntoForce(ctx context.Context, u *v1alpha1.KVUser,
 	}
 	way := r.planes.door(client.ObjectKeyFromObject(kvc))
 	if way != nil && !way.guarded && kvc.Status.PeerTLS.Mode == v1alpha1.PeerTLSDisabled {
-		return 0, refusal{userNoPeerTLS, fmt.Sprintf("KVCluster %s has no TLS between its nodes, and passwords must not be readable there: set spec.access or spec.peerTLS", kvc.Name)}
+		return 0, refusal{userNoPeerTLS, fmt.Sprintf("KVCluster %s has no TLS between nodes, which is required to protect passwords: set spec.access or spec.peerTLS", kvc.Name)}
 	}
 	if way == nil {
-		return 0, refusal{userNotInForce, fmt.Sprintf("the nodes of KVCluster %s do not answer yet", kvc.Name)}
+		return 0, refusal{userNotInForce, fmt.Sprintf("the nodes of KVCluster %s are not responding yet", kvc.Name)}
 	}
 	change := cluster.ChangeUsers{ClusterID: way.clusterID, By: ownerName(u), Set: []cluster.SetUser{
 		{Name: u.Name, Owner: ownerName(u), Rules: slices.Concat([]string{"reset", "on"}, passwords, rules)},
@@ -160,10 +160,10 @@ func (r *userReconciler) bringIntoForce(ctx context.Context, u *v1alpha1.KVUser,
 		if err == nil && after.Revision != before.Revision {
 			revision = after.Revision
 			if known(before, u.Name) && ownerOf(before, u.Name) == "" {
-				r.tell(u, "TakenOver", "there was a user %s, made by hand: from now on he is what this KVUser says", u.Name)
+				r.tell(u, "TakenOver", "user %s was created manually and is now managed by this KVUser", u.Name)
 			}
 			if lineBreak {
-				r.tell(u, "LineBreakIgnored", "a password in Secret %s ends in a line break, which does not count: write it with echo -n", secret.Name)
+				r.tell(u, "LineBreakIgnored", "a password in Secret %s ends with a newline, which is ignored: write it with echo -n", secret.Name)
 			}
 		}
 		return after, err
@@ -179,7 +179,7 @@ func (r *userReconciler) bringIntoForce(ctx context.Context, u *v1alpha1.KVUser,
 	case errors.Is(err, cluster.ErrInvalid):
 		return 0, refusal{userRulesInvalid, err.Error()}
 	}
-	return 0, refusal{userNotInForce, fmt.Sprintf("the nodes of KVCluster %s cannot be told now: %v", kvc.Name, err)}
+	return 0, refusal{userNotInForce, fmt.Sprintf("cannot update the nodes of KVCluster %s right now: %v", kvc.Name, err)}
 }
 
 func secretOf(u *v1alpha1.KVUser) string {
@@ -212,7 +212,7 @@ func (r *userReconciler) remove(ctx context.Context, u *v1alpha1.KVUser, kvc *v1
 		case errors.Is(err, errBusy):
 			return ctrl.Result{RequeueAfter: time.Second}, nil
 		default:
-			return ctrl.Result{RequeueAfter: 5 * time.Second}, r.writeStatus(ctx, u, no(userNotInForce, "the user can still log in: the nodes of KVCluster %s cannot be told now: %v", kvc.Name, err), 0)
+			return ctrl.Result{RequeueAfter: 5 * time.Second}, r.writeStatus(ctx, u, no(userNotInForce, "the user can still log in: cannot update the nodes of KVCluster %s right now: %v", kvc.Name, err), 0)
 		}
 	}
 	r.mu.Lock()
@@ -250,7 +250,7 @@ func (r *userReconciler) setup(mgr manager.Manager, concurrency int) error {
 	ofCluster := handler.EnqueueRequestsFromMapFunc(func(ctx context.Context, kvc client.Object) (out []reconcile.Request) {
 		var users v1alpha1.KVUserList
 		if err := r.List(ctx, &users, client.InNamespace(kvc.GetNamespace())); err != nil {
-			ctrl.LoggerFrom(ctx).Error(err, "the users of a KVCluster cannot be listed")
+			ctrl.LoggerFrom(ctx).Error(err, "cannot list the KVUsers of a KVCluster")
 		}
 		for i := range users.Items {
 			if users.Items[i].Spec.Cluster == kvc.GetName() {
@@ -270,7 +270,7 @@ func (r *userReconciler) setup(mgr manager.Manager, concurrency int) error {
 		WithOptions(controller.Options{MaxConcurrentReconciles: concurrency}).
 		Complete(r)
 	if err != nil {
-		return fmt.Errorf("set up the controller of users: %w", err)
+		return fmt.Errorf("set up the KVUser controller: %w", err)
 	}
 	return nil
 }

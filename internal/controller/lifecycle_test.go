@@ -108,7 +108,7 @@ var _ = Describe("A KVCluster", func() {
 		Expect(api.Create(ctx, theirs)).To(Succeed())
 		version := theirs.ResourceVersion
 		b.create(ctx, "")
-		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True NotOurs")).To(ContainSubstring("Service demo exists and belongs to somebody else"))
+		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True NotOurs")).To(ContainSubstring("Service demo already exists and belongs to another owner"))
 		Expect(api.Get(ctx, client.ObjectKeyFromObject(theirs), theirs)).To(Succeed())
 		Expect(theirs.ResourceVersion).To(Equal(version))
 		Expect(api.Delete(ctx, theirs)).To(Succeed())
@@ -163,7 +163,7 @@ var _ = Describe("A KVCluster", func() {
 			b.ahead.Add(int64(podGrace))
 			return verdictOf(b.get(ctx), v1alpha1.ConditionDegraded)
 		}).WithPolling(time.Second).Should(Equal("True PodsRefused"))
-		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True PodsRefused")).To(ContainSubstring(`Kubernetes does not make demo-0; demo-1; demo-2: pods "demo-`))
+		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True PodsRefused")).To(ContainSubstring(`Kubernetes has not created demo-0; demo-1; demo-2: pods "demo-`))
 		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True PodsRefused")).To(ContainSubstring("is forbidden: exceeded quota: team, requested: cpu=1"))
 		b.kube.set(func(k *fakeKube) { k.quota = "" })
 		b.settles(ctx)
@@ -207,7 +207,7 @@ var _ = Describe("A KVCluster", func() {
 		b.kube.data.Damage("demo-1", 3)
 		b.kube.data.Write(30_000, 1<<20) // making it anew takes a while
 		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Stopped = true })
-		Expect(b.says(ctx, v1alpha1.ConditionProgressing, "True Stopping")).To(ContainSubstring("the pods stop when every copy is whole"))
+		Expect(b.says(ctx, v1alpha1.ConditionProgressing, "True Stopping")).To(ContainSubstring("the pods will stop once all replicas are in sync"))
 		b.says(ctx, v1alpha1.ConditionAvailable, "False Stopped")
 		Expect(b.kube.data.Unsettled(b.get(ctx).Status.ClusterID, []string{"demo-0", "demo-1", "demo-2"}, 3)).NotTo(ContainElement(ContainSubstring("configuration")))
 	})

@@ -39,9 +39,9 @@ func (r *Reconciler) explainMissingPods(ctx context.Context, s *scope) error {
 	}
 	why := one.noPod.text
 	if why == "" {
-		why = "no event says why, see kubectl describe statefulset " + objects.StatefulSetName(s.kvc.Name)
+		why = "no event gives a reason, see kubectl describe statefulset " + objects.StatefulSetName(s.kvc.Name)
 	}
-	s.refuse(reasonPodsRefused, fmt.Sprintf("Kubernetes does not make %s: %s", list(missing), why))
+	s.refuse(reasonPodsRefused, fmt.Sprintf("Kubernetes has not created %s: %s", list(missing), why))
 	return err
 }
 
@@ -53,7 +53,7 @@ func (r *Reconciler) whyNoPod(ctx context.Context, s *scope, pods []string) (str
 		"involvedObject.uid": string(s.statefulSet.UID), "reason": "FailedCreate",
 	})
 	if err != nil {
-		return "", fmt.Errorf("look for events of StatefulSet %s: %w", s.statefulSet.Name, err)
+		return "", fmt.Errorf("list the events of StatefulSet %s: %w", s.statefulSet.Name, err)
 	}
 	var why string
 	var newest time.Time

@@ -47,7 +47,7 @@ func (r *Reconciler) hold(ctx context.Context, o client.Object, wanted bool) err
 		controllerutil.RemoveFinalizer(o, finalizer)
 	}
 	if err := r.Patch(ctx, o, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
-		return client.IgnoreNotFound(fmt.Errorf("change the finalizer: %w", err))
+		return client.IgnoreNotFound(fmt.Errorf("update the finalizer: %w", err))
 	}
 	return nil
 }

@@ -82,10 +82,10 @@ func (r *Reconciler) provePeers(ctx context.Context, s *scope) error {
 		case err == nil:
 			next.Identity = identity
 		case !s.refuseCredentials(err):
-			ctrl.LoggerFrom(ctx).Error(err, "the certificates of the nodes cannot be looked at")
+			ctrl.LoggerFrom(ctx).Error(err, "cannot check the node certificates")
 			fallthrough
 		default:
-			s.noPeerCertificate = "the nodes' certificate cannot be used now"
+			s.noPeerCertificate = "the node certificate cannot be used right now"
 		}
 	}
 	if last == nil || *last != next {
@@ -139,7 +139,7 @@ func (r *Reconciler) certify(ctx context.Context, s *scope, one *plane) (*pki.Id
 		if last := one.peers.Load(); last != nil && last.Identity != nil {
 			return last.Identity, nil
 		}
-		return nil, refusal{reasonCertificateUnusable, "the operator's certificate is not known any more: set spec.peerTLS as it was, and remove it again when the operator has seen it"}
+		return nil, refusal{reasonCertificateUnusable, "the operator's certificate is no longer available: restore the previous spec.peerTLS, and remove it again after the operator has reconciled it"}
 	}
 	sign, err := r.signer(ctx, s, wish.IssuerSecretName, name)
 	if err != nil {
@@ -180,7 +180,7 @@ func (r *Reconciler) readIdentity(ctx context.Context, s *scope, secret string, 
 		return nil, nil, err
 	}
 	if found == nil {
-		return nil, nil, refusal{reasonCertificateUnusable, fmt.Sprintf("there is no Secret %s: make it with a certificate for %s, or leave spec.peerTLS.secretName out", secret, name.DNS(role))}
+		return nil, nil, refusal{reasonCertificateUnusable, fmt.Sprintf("Secret %s not found: create it with a certificate for %s, or omit spec.peerTLS.secretName", secret, name.DNS(role))}
 	}
 	i, err := readSealed(secret, found.Data, name, role, r.Clock())
 	return i, sealed(found.Data), err
@@ -195,7 +195,7 @@ func (r *Reconciler) signer(ctx context.Context, s *scope, issuer string, name p
 			return nil, err
 		}
 		if found == nil {
-			return nil, refusal{reasonCertificateUnusable, fmt.Sprintf("there is no Secret %s with an authority: make it, or leave spec.peerTLS.issuerSecretName out", issuer)}
+			return nil, refusal{reasonCertificateUnusable, fmt.Sprintf("CA Secret %s not found: create it, or omit spec.peerTLS.issuerSecretName", issuer)}
 		}
 		return readSigner(found, name, now)
 	}
@@ -231,7 +231,7 @@ func readSigner(secret *corev1.Secret, name pki.Name, now time.Time) (*signer, e
 		return nil, refusal{reasonCertificateUnusable, fmt.Sprintf("Secret %s cannot be used: %v", secret.Name, err)}
 	}
 	if !now.Before(sign.authority.Expires()) {
-		return nil, refusal{reasonCertificateUnusable, fmt.Sprintf("the authority in Secret %s ended at %s: renew it", secret.Name, sign.authority.Expires().UTC().Format(time.RFC3339))}
+		return nil, refusal{reasonCertificateUnusable, fmt.Sprintf("the CA in Secret %s expired at %s: renew it", secret.Name, sign.authority.Expires().UTC().Format(time.RFC3339))}
 	}
 	return sign, nil
 }
@@ -239,7 +239,7 @@ func readSigner(secret *corev1.Secret, name pki.Name, now time.Time) (*signer, e
 // namedInstead says what to do where the operator may make no Secret.
 func namedInstead(err error, reason, fields string) error {
 	if errors.Is(err, errNoSecret) {
-		return refusal{reason, fmt.Sprintf("%v: make one and name it in %s", err, fields)}
+		return refusal{reason, fmt.Sprintf("%v: create the Secret yourself and reference it in %s", err, fields)}
 	}
 	return err
 }
@@ -261,7 +261,7 @@ func (r *Reconciler) keepNodeCertificate(ctx context.Context, s *scope, sign *si
 		if secret, err = r.secrets.change(ctx, s.kvc, secret, has); err != nil {
 			return nil, err
 		}
-		r.event(s, corev1.EventTypeNormal, "CertificateRenewed", "Certify", "the nodes get new certificates or authorities from Secret %s, without a restart", secret.Name)
+		r.event(s, corev1.EventTypeNormal, "CertificateRenewed", "Certify", "the nodes are reloading certificates or CAs from Secret %s, without a restart", secret.Name)
 	}
 	nodes, err := sealed(secret.Data).identity()
 	if err != nil {
@@ -292,7 +292,7 @@ func (r *Reconciler) bridge(ctx context.Context, s *scope, name pki.Name, said s
 			continue
 		}
 		if truster.Labels[objects.LabelManagedBy] != objects.Manager {
-			return refusal{reasonCertificateUnusable, fmt.Sprintf("ca.crt in Secret %s lacks the authority that signed the certificate in Secret %s: add it until all pods are replaced", truster.Name, other.Name)}
+			return refusal{reasonCertificateUnusable, fmt.Sprintf("ca.crt in Secret %s lacks the CA that signed the certificate in Secret %s: add that CA and keep it until all pods are replaced", truster.Name, other.Name)}
 		}
 		data := maps.Clone(truster.Data)
 		data[objects.ClientCAKey] = slices.Concat(data[objects.ClientCAKey], []byte("\n"), other.Data[objects.ClientCAKey])
@@ -306,7 +306,7 @@ func (r *Reconciler) bridge(ctx context.Context, s *scope, name pki.Name, said s
 	}
 	for _, print := range authorities.Authorities() {
 		if !said.trust(print) {
-			return refusal{reasonCertificateUnusable, fmt.Sprintf("the nodes do not have all authorities of Secret %s yet: Kubernetes brings files up to date within two minutes", next.Name)}
+			return refusal{reasonCertificateUnusable, fmt.Sprintf("the nodes have not loaded all CAs from Secret %s yet: Kubernetes updates mounted files within two minutes", next.Name)}
 		}
 	}
 	return nil
@@ -337,7 +337,7 @@ func (s *scope) certificateEnds(nodes *pki.Identity, secret string) {
 	s.peerExpires = &ends
 	if nodes.Expires().Sub(s.restart.now) < expiryWarning {
 		s.warnings = append(s.warnings, refusal{reasonCertificateExpires, fmt.Sprintf(
-			"the nodes' certificate in Secret %s ends at %s: renew it, or its authority. After that nodes cannot connect to each other anew", secret, ends.UTC().Format(time.RFC3339))})
+			"the node certificate in Secret %s expires at %s: renew it or its CA. After that, nodes cannot open new connections to each other", secret, ends.UTC().Format(time.RFC3339))})
 	}
 }
 

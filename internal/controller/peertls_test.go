@@ -114,10 +114,10 @@ var _ = Describe("TLS between the nodes of a KVCluster", func() {
 
 	It("is taken from other Secrets, with names that are checked", func(ctx context.Context) {
 		b.create(ctx, `{peerTLS: {issuerSecretName: company}}`)
-		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True CertificateUnusable")).To(ContainSubstring("there is no Secret company with an authority"))
+		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True CertificateUnusable")).To(ContainSubstring("CA Secret company not found"))
 		Expect(api.Create(ctx, certified(b.ns, "company"))).To(Succeed())
 		Eventually(func() string { return b.says(ctx, v1alpha1.ConditionDegraded, "True CertificateUnusable") }).
-			Should(ContainSubstring("it may not sign others"))
+			Should(ContainSubstring("cannot sign other certificates"))
 		theirs := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: b.ns, Name: "demo-ca"}}
 		Expect(apierrors.IsNotFound(api.Get(ctx, client.ObjectKeyFromObject(theirs), theirs))).To(BeTrue(), "no authority is made beside theirs")
 		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.PeerTLS = nil })
@@ -128,7 +128,7 @@ var _ = Describe("TLS between the nodes of a KVCluster", func() {
 			s.PeerTLS = &v1alpha1.PeerTLSSpec{SecretName: "company", OperatorSecretName: "company"}
 		})
 		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True CertificateUnusable")).To(
-			ContainSubstring("needs the DNS name node.demo." + b.ns + ".ringkv.internal"))
+			ContainSubstring("must have the DNS name node.demo." + b.ns + ".ringkv.internal"))
 		b.says(ctx, v1alpha1.ConditionAvailable, "True AllPartitionsAvailable")
 	})
 })

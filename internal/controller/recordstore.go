@@ -98,7 +98,9 @@ func (s *recordStore) read(ctx context.Context) (*coordinator.Record, error) {
 	if apierrors.IsNotFound(err) {
 		s.uid, s.owned = "", false
 		if s.clusterID != "" {
-			return nil, fmt.Errorf("ConfigMap %s, the record of cluster %s, is gone: restore it (see https://github.com/ringkv/ringkv/blob/main/docs/operate/recover.md#the-cluster-record-is-missing), nothing is started anew on volumes that may hold data", s.key.Name, s.clusterID)
+			return nil, fmt.Errorf("ConfigMap %s, the record of cluster %s, is missing: restore it "+
+				"(see https://github.com/ringkv/ringkv/blob/main/docs/operate/recover.md#the-cluster-record-is-missing); "+
+				"a new cluster is never initialized on volumes that may hold data", s.key.Name, s.clusterID)
 		}
 		return &coordinator.Record{}, nil
 	}
@@ -115,7 +117,7 @@ func (s *recordStore) read(ctx context.Context) (*coordinator.Record, error) {
 		return nil, err
 	}
 	if s.clusterID != "" && r.ClusterID != s.clusterID {
-		return nil, fmt.Errorf("ConfigMap %s is the record of cluster %q, and this is cluster %s: restore the right one", s.key.Name, r.ClusterID, s.clusterID)
+		return nil, fmt.Errorf("ConfigMap %s is the record of cluster %q, but this is cluster %s: restore the correct ConfigMap", s.key.Name, r.ClusterID, s.clusterID)
 	}
 	return r, nil
 }
@@ -196,7 +198,7 @@ func (s *recordStore) checkOwner(cm *corev1.ConfigMap) error {
 	case ref != nil && ref.UID != s.owner:
 		return &errNotOurs{"ConfigMap", s.key.Name, ref.Kind + " " + ref.Name + " with UID " + string(ref.UID)}
 	case ref == nil && !hasLabels(cm, s.labels):
-		return &errNotOurs{"ConfigMap", s.key.Name, "somebody else"}
+		return &errNotOurs{"ConfigMap", s.key.Name, "another owner"}
 	}
 	return nil
 }

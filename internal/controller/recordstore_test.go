@@ -86,7 +86,7 @@ var _ = Describe("The record of a cluster", func() {
 	It("must not be gone once the cluster was started", func(ctx context.Context) {
 		kvc.Status.ClusterID = "c1"
 		_, err := open().Load(ctx)
-		Expect(err).To(MatchError(ContainSubstring("the record of cluster c1, is gone")))
+		Expect(err).To(MatchError(ContainSubstring("the record of cluster c1, is missing")))
 	})
 
 	DescribeTable("is refused", func(ctx context.Context, change func(*corev1.ConfigMap), message string) {
@@ -103,7 +103,7 @@ var _ = Describe("The record of a cluster", func() {
 		Entry("when it is of a later format", func(cm *corev1.ConfigMap) { cm.Data["format"] = "3" }, `has format "3"`),
 		Entry("when it is another cluster's", func(cm *corev1.ConfigMap) { cm.Data["record.json"] = `{"clusterID":"c2"}` }, `the record of cluster "c2"`),
 		Entry("when it goes with an earlier KVCluster", func(cm *corev1.ConfigMap) { cm.OwnerReferences = ownedBy("earlier") }, "belongs to KVCluster demo with UID earlier"),
-		Entry("when it is somebody else's", func(cm *corev1.ConfigMap) { cm.OwnerReferences, cm.Labels = nil, nil }, "belongs to somebody else"),
+		Entry("when it is somebody else's", func(cm *corev1.ConfigMap) { cm.OwnerReferences, cm.Labels = nil, nil }, "belongs to another owner"),
 	)
 
 	It("is taken over when an earlier KVCluster left it on purpose", func(ctx context.Context) {

@@ -46,10 +46,10 @@ func (r *Reconciler) replaceVolume(ctx context.Context, s *scope) error {
 		return nil
 	}
 	if pod.DeletionTimestamp != nil {
-		s.restart.replacing = pod.Name + " stops, and its next pod gets an empty volume"
+		s.restart.replacing = pod.Name + " is stopping and will restart with an empty volume"
 		return nil
 	}
-	proof := coordinator.Removal{Proof: []coordinator.Check{{Message: "the nodes cannot be looked at"}}}
+	proof := coordinator.Removal{Proof: []coordinator.Check{{Message: "the status of the nodes is unavailable"}}}
 	if s.plane != nil {
 		for _, p := range s.plane.Replacements {
 			if p.Seat == pod.Name {
@@ -66,7 +66,7 @@ func (r *Reconciler) replaceVolume(ctx context.Context, s *scope) error {
 		waits = s.othersMissing(pod.Name)
 	}
 	if waits != "" {
-		s.restart.replacing = fmt.Sprintf("%s gets an empty volume when every other copy is whole: %s", pod.Name, waits)
+		s.restart.replacing = fmt.Sprintf("the volume of %s will be replaced once all other replicas are in sync: %s", pod.Name, waits)
 		return nil
 	}
 	ordinal, _ := objects.Ordinal(s.kvc.Name, pod.Name)
@@ -79,11 +79,11 @@ func (r *Reconciler) replaceVolume(ctx context.Context, s *scope) error {
 	one.replaced[proof.Node] = true
 	waits, err := r.takeAway(ctx, pod, !podReady(pod))
 	if err != nil || waits != "" {
-		s.restart.replacing = fmt.Sprintf("%s gets an empty volume: %s", pod.Name, waits)
+		s.restart.replacing = fmt.Sprintf("replacing the volume of %s: %s", pod.Name, waits)
 		return err
 	}
-	s.restart.replacing = pod.Name + " stops, and its next pod gets an empty volume"
-	r.event(s, corev1.EventTypeNormal, "VolumeReplaced", "Replace", "%s gets an empty volume, and its copies anew from the others: %s", pod.Name, coordinator.Describe(proof.Proof))
+	s.restart.replacing = pod.Name + " is stopping and will restart with an empty volume"
+	r.event(s, corev1.EventTypeNormal, "VolumeReplaced", "Replace", "replacing the volume of %s and rebuilding its replicas from the other nodes: %s", pod.Name, coordinator.Describe(proof.Proof))
 	return nil
 }
 
@@ -118,9 +118,9 @@ func (r *Reconciler) takeAway(ctx context.Context, pod *corev1.Pod, broken bool)
 	case apierrors.IsNotFound(err), apierrors.IsConflict(err):
 		return "", nil // it is another pod by now
 	case apierrors.IsTooManyRequests(err):
-		return "the disruption budget does not allow it now", nil
+		return "the PodDisruptionBudget does not allow an eviction right now", nil
 	case err != nil:
-		return "", fmt.Errorf("take pod %s away: %w", pod.Name, err)
+		return "", fmt.Errorf("remove pod %s: %w", pod.Name, err)
 	}
 	return "", nil
 }

@@ -75,7 +75,7 @@ func (r *Reconciler) find(ctx context.Context, s *scope, one *plane, wish cluste
 			s.kvc.Spec.Restore.URL, wish.Cluster)
 	case err == nil:
 		out.found = found
-		r.event(s, corev1.EventTypeNormal, "RestoreBegins", "Restore", "the cluster begins with backup %s%s: %s (%s), as they were at %s",
+		r.event(s, corev1.EventTypeNormal, "RestoreBegins", "Restore", "restoring backup %s%s: %s (%s), as of %s",
 			found.Restore.Backup, ofCluster(found.Backup.Identity), units.Plural(found.Backup.Keys, "key"), units.Bytes(found.Backup.Bytes),
 			clockTime(cmp.Or(found.Restore.Until, found.Backup.Taken)))
 	case known:

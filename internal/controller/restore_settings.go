@@ -30,7 +30,7 @@ func identityOf(kvc *v1alpha1.KVCluster) cluster.Identity {
 // restoreSettings returns why the restore must not start yet; nil if it may.
 func (r *Reconciler) restoreSettings(ctx context.Context, s *scope, found *cluster.FoundBackup) *coordinator.Blocked {
 	waiting := &coordinator.Blocked{
-		Reason: coordinator.ReasonWaitingForNodes, Message: "the pods get the settings of backup " + found.Restore.Backup,
+		Reason: coordinator.ReasonWaitingForNodes, Message: "updating the pods with the settings of backup " + found.Restore.Backup,
 	}
 	names, recorded := s.kvc.Annotations[objects.AnnotationRestoreSettings], objects.ReadSettings(found.Spec)
 	switch {
@@ -54,7 +54,7 @@ func (r *Reconciler) restoreSettings(ctx context.Context, s *scope, found *clust
 	}
 	switch {
 	case err == nil:
-		r.event(s, corev1.EventTypeNormal, "SettingsRestored", "Restore", "the spec takes these settings from backup %s: %s",
+		r.event(s, corev1.EventTypeNormal, "SettingsRestored", "Restore", "applied these settings from backup %s to the spec: %s",
 			found.Restore.Backup, names)
 	case !apierrors.IsConflict(err):
 		return &coordinator.Blocked{Reason: reasonApplyFailed, Message: fmt.Sprintf(

@@ -48,7 +48,7 @@ func (r *Reconciler) prepareForDeletion(ctx context.Context, s *scope) error {
 		if apierrors.IsForbidden(err) {
 			// The API server enforces permissions on owner references. Without this object the final backup may fail, and then
 			// the volumes stay.
-			ctrl.LoggerFrom(ctx).Info("an object cannot be protected from foreground deletion", "error", err.Error())
+			ctrl.LoggerFrom(ctx).Info("cannot protect an object from foreground deletion", "error", err.Error())
 			one.ownersFixed[o.GetUID()], err = true, nil
 		}
 		failures = append(failures, err)
@@ -115,7 +115,7 @@ func (r *Reconciler) shareOwnership(ctx context.Context, s *scope, o client.Obje
 		r.secrets.forget(secret)
 	}
 	if client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("change the owners of %T %s: %w", o, o.GetName(), err)
+		return fmt.Errorf("update the owners of %T %s: %w", o, o.GetName(), err)
 	}
 	return nil
 }

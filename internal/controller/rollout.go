@@ -24,7 +24,7 @@ func (r *Reconciler) restartPods(ctx context.Context, s *scope) error {
 		return nil // told already, and the cache is behind
 	}
 	if pod == s.toReplace() {
-		s.restart.waiting = pod.Name + " gets an empty volume first"
+		s.restart.waiting = pod.Name + " must get its new volume first"
 		return nil
 	}
 	waits, err := r.takeAway(ctx, pod, s.restart.broken)
@@ -33,7 +33,7 @@ func (r *Reconciler) restartPods(ctx context.Context, s *scope) error {
 		return err
 	}
 	one.restarted = pod.UID
-	r.event(s, corev1.EventTypeNormal, "PodRestarted", "Restart", "%s is replaced: its template changed (%d left)", pod.Name, len(s.restart.pending)-1)
+	r.event(s, corev1.EventTypeNormal, "PodRestarted", "Restart", "replacing %s because the pod template changed (%d left)", pod.Name, len(s.restart.pending)-1)
 	return nil
 }
 

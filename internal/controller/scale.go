@@ -68,7 +68,7 @@ func departures(name string, seats []coordinator.Seat, plane *coordinator.Result
 		if i := slices.IndexFunc(plane.Removable, func(r coordinator.Removal) bool { return r.Seat == seat.Name }); i >= 0 {
 			out = append(out, departure{
 				ordinal: ordinal, empty: true, node: plane.Removable[i].Node,
-				why: fmt.Sprintf("%s (node %s) holds nothing, and every partition is full without it", seat.Name, plane.Removable[i].Node.Short()),
+				why: fmt.Sprintf("%s (node %s) holds no data, and every partition is fully replicated without it", seat.Name, plane.Removable[i].Node.Short()),
 			})
 			continue
 		}
@@ -76,7 +76,7 @@ func departures(name string, seats []coordinator.Seat, plane *coordinator.Result
 			claim := claims[ordinal]
 			out = append(out, departure{
 				ordinal: ordinal, empty: claim == nil || claim.Spec.VolumeName == "",
-				why: fmt.Sprintf("%s never started, is no member, and every partition is full without it", seat.Name),
+				why: fmt.Sprintf("%s never started and is not a member, and every partition is fully replicated without it", seat.Name),
 			})
 		}
 	}

@@ -75,7 +75,7 @@ func (s *secrets) get(ctx context.Context, key types.NamespacedName) (*corev1.Se
 	case apierrors.IsNotFound(err):
 		return nil, nil
 	case apierrors.IsForbidden(err):
-		return nil, refusal{reasonCredentialsUnusable, fmt.Sprintf("the operator may not read Secret %s: bring its role up to date", key.Name)}
+		return nil, refusal{reasonCredentialsUnusable, fmt.Sprintf("the operator is not allowed to read Secret %s: update its RBAC role", key.Name)}
 	case err != nil:
 		return nil, fmt.Errorf("read Secret %s: %w", key.Name, err)
 	}
@@ -103,7 +103,7 @@ func (s *secrets) forget(secret *corev1.Secret) {
 }
 
 // errNoSecret says that a Secret is missing which the operator may not make.
-var errNoSecret = errors.New("the operator may not make Secrets (--manage-secrets)")
+var errNoSecret = errors.New("the operator is not allowed to create Secrets (--manage-secrets)")
 
 // ensure returns the Secret, and makes it with what content says if there is none. made
 // tells whether it did.
@@ -130,9 +130,9 @@ func (s *secrets) ensure(ctx context.Context, owner client.Object, name string, 
 	err = s.client.Create(ctx, secret, client.FieldOwner(fieldOwner))
 	switch {
 	case apierrors.IsForbidden(err), apierrors.IsInvalid(err):
-		return nil, false, refusal{reasonCredentialsUnusable, fmt.Sprintf("Secret %s cannot be made: %v", name, err)}
+		return nil, false, refusal{reasonCredentialsUnusable, fmt.Sprintf("cannot create Secret %s: %v", name, err)}
 	case err != nil: // AlreadyExists included: it is read the next time
-		return nil, false, fmt.Errorf("make Secret %s: %w", name, err)
+		return nil, false, fmt.Errorf("create Secret %s: %w", name, err)
 	}
 	s.remember(secret)
 	return secret, true, nil
@@ -141,7 +141,7 @@ func (s *secrets) ensure(ctx context.Context, owner client.Object, name string, 
 // change gives a Secret other content. One that is not the owner's is left alone.
 func (s *secrets) change(ctx context.Context, owner client.Object, secret *corev1.Secret, data map[string][]byte) (*corev1.Secret, error) {
 	if ref := metav1.GetControllerOf(secret); ref == nil || ref.UID != owner.GetUID() || secret.Labels[objects.LabelManagedBy] != objects.Manager {
-		whose := "somebody else"
+		whose := "another owner"
 		if ref != nil {
 			whose = ref.Kind + " " + ref.Name
 		}
@@ -154,7 +154,7 @@ func (s *secrets) change(ctx context.Context, owner client.Object, secret *corev
 	next.Data = data
 	if err := s.client.Patch(ctx, next, client.MergeFromWithOptions(secret, client.MergeFromWithOptimisticLock{}), client.FieldOwner(fieldOwner)); err != nil {
 		s.forget(secret)
-		return nil, fmt.Errorf("change Secret %s: %w", secret.Name, err)
+		return nil, fmt.Errorf("update Secret %s: %w", secret.Name, err)
 	}
 	s.remember(next)
 	return next, nil

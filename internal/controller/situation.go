@@ -31,11 +31,11 @@ func (s situation) cutOff() string {
 	if len(names) == 0 {
 		return ""
 	}
-	return "ready, but not seen by the operator: " + list(names)
+	return "ready, but unreachable from the operator: " + list(names)
 }
 
 // touchNothing ends what is said of missing copies: it is what people must know.
-const touchNothing = ". Take no other pod or volume away before Rebalanced is True"
+const touchNothing = ". Do not remove another pod or volume until Rebalanced is True"
 
 // missingCopies says which copies cannot be counted on, by the word of the nodes or
 // because Kubernetes takes a pod or a volume away; empty when there are none.
@@ -52,7 +52,7 @@ func (s situation) missingCopies() string {
 		case pod.DeletionTimestamp != nil:
 			why[m.Name] = "is stopping"
 		case slices.Contains(s.restart.doomed, m.Name):
-			why[m.Name] = "loses its volume: the claim is being deleted"
+			why[m.Name] = "is losing its volume: the claim is being deleted"
 		default:
 			continue
 		}
@@ -63,7 +63,7 @@ func (s situation) missingCopies() string {
 	}
 	var out []string
 	for _, seat := range slices.Sorted(maps.Keys(lacking)) {
-		out = append(out, fmt.Sprintf("%s %s", seat, cmp.Or(why[seat], "does not answer, or its copies are not whole")))
+		out = append(out, fmt.Sprintf("%s %s", seat, cmp.Or(why[seat], "is not responding, or its replicas are not in sync")))
 		if n := lacking[seat]; n > 0 {
 			out[len(out)-1] += fmt.Sprintf(" (partitions: %d)", n)
 		}
@@ -71,7 +71,7 @@ func (s situation) missingCopies() string {
 	if len(out) == 0 {
 		return ""
 	}
-	return "partitions lack a copy: " + list(out) + touchNothing
+	return "partitions are missing a replica: " + list(out) + touchNothing
 }
 
 func (s situation) podOf(seat string) *corev1.Pod {
@@ -99,13 +99,13 @@ func (s situation) startingMessage() string {
 	if len(s.plane.Blocked) > 0 {
 		return s.plane.Blocked[0].Message
 	}
-	return fmt.Sprintf("the cluster starts: %d of %d pods exist", len(s.pods), s.replicas)
+	return fmt.Sprintf("the cluster is starting: %d of %d pods exist", len(s.pods), s.replicas)
 }
 
 func (s situation) movingMessage() string {
 	p := s.plane.Progress
 	if !p.Active {
-		return fmt.Sprintf("%d former copies are still to be deleted", p.Cleanups)
+		return fmt.Sprintf("%d old replicas are waiting to be deleted", p.Cleanups)
 	}
 	return fmt.Sprintf("%d of %d moves are done%s%s", p.MovesDone, p.MovesTotal, causes(p.ByCause), s.because())
 }
@@ -114,16 +114,16 @@ func (s situation) movingMessage() string {
 func (s situation) keptMessage() string {
 	for _, r := range s.plane.Kept {
 		if why := coordinator.Why(r.Proof); why != "" {
-			return "; " + r.Seat + " stays until proven empty: " + why
+			return "; " + r.Seat + " is kept until it is confirmed empty: " + why
 		}
 	}
 	return ""
 }
 
 func (s situation) restartMessage() string {
-	message := "to be restarted: " + list(s.restart.pending)
+	message := "pending restart: " + list(s.restart.pending)
 	if s.restart.waiting != "" {
-		message += "; waiting, since " + s.restart.waiting
+		message += "; waiting because " + s.restart.waiting
 	}
 	return message
 }
@@ -189,7 +189,7 @@ func (s situation) down(cutOff bool) (out []string) {
 		case !onItsWay(pod):
 			out = append(out, m.Name+": "+m.Problem+podTrouble(pod))
 		case !m.Since.IsZero() && s.restart.now.Sub(m.Since) > startGrace:
-			out = append(out, fmt.Sprintf("%s: it has not answered since %s, see kubectl describe pod %s", m.Name, m.Since.UTC().Format("15:04:05 MST"), m.Name))
+			out = append(out, fmt.Sprintf("%s: not responding since %s, see kubectl describe pod %s", m.Name, m.Since.UTC().Format("15:04:05 MST"), m.Name))
 		}
 	}
 	return out

@@ -174,9 +174,9 @@ func rebalanceReason(by map[coordinator.Cause]int) string {
 		cause coordinator.Cause
 		text  string
 	}{
-		{coordinator.CauseRepair, "copies are lost or damaged"},
+		{coordinator.CauseRepair, "replicas are lost or damaged"},
 		{coordinator.CauseReplication, "the replication factor was raised"},
-		{coordinator.CauseScaleIn, "nodes leave"},
+		{coordinator.CauseScaleIn, "nodes are leaving"},
 		{coordinator.CauseBalance, "nodes joined or zones changed"},
 	}
 	var out []string

@@ -44,7 +44,7 @@ func (r *Reconciler) decideStop(_ context.Context, s *scope) error {
 func (s *scope) mustRun() string {
 	switch p := s.plane; {
 	case p == nil:
-		return "the nodes cannot be looked at"
+		return "the status of the nodes is unavailable"
 	case !p.Initialized:
 		for _, b := range p.Blocked {
 			if b.Reason != coordinator.ReasonWaitingForNodes && b.Reason != coordinator.ReasonTooFewNodes {
@@ -58,7 +58,7 @@ func (s *scope) mustRun() string {
 		if missing := s.situation().missingCopies(); missing != "" {
 			return missing
 		}
-		return fmt.Sprintf("%d of %d partitions have all their copies", p.Health.Full, p.Health.Partitions)
+		return fmt.Sprintf("%d of %d partitions are fully replicated", p.Health.Full, p.Health.Partitions)
 	}
 }
 

@@ -21,7 +21,7 @@ func TestPodsStopOnlyWhenEveryCopyIsWhole(t *testing.T) {
 	}{
 		"all is whole":            {3, func(*scope) {}, 0, ""},
 		"stopped before":          {0, func(s *scope) { s.plane.Health = coordinator.Health{Partitions: 64} }, 0, ""},
-		"nobody looked":           {3, func(s *scope) { s.plane = nil }, 3, "cannot be looked at"},
+		"nobody looked":           {3, func(s *scope) { s.plane = nil }, 3, "status of the nodes is unavailable"},
 		"a copy is missing":       {3, func(s *scope) { s.plane.Health.Lacking = map[string]int{"demo-1": 2} }, 3, "demo-1"},
 		"a partition has too few": {3, func(s *scope) { s.plane.Health.Full = 60 }, 3, "60 of 64 partitions"},
 		"it should grow, too": {3, func(s *scope) {

@@ -62,7 +62,7 @@ var _ = Describe("A mistake in a KVCluster", func() {
 		}
 		wait(true)
 		b.create(ctx, `{storage: {storageClassName: gold, size: 10Ti}}`)
-		tells(ctx, "data-demo-0; data-demo-1; data-demo-2: no volume yet, because there is no StorageClass gold")
+		tells(ctx, "data-demo-0; data-demo-1; data-demo-2: no volume yet, because StorageClass gold does not exist")
 		b.change(ctx, func(s *v1alpha1.KVClusterSpec) {
 			s.Storage.StorageClassName, s.Storage.Size = nil, resource.MustParse("1Gi")
 		})
@@ -102,7 +102,7 @@ var _ = Describe("A mistake in a KVCluster", func() {
 			b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Storage.Size = resource.MustParse(size) })
 		}
 		resize("10Ti")
-		tells(ctx, "data-demo-0; data-demo-1; data-demo-2: cannot grow from 1Gi to 10Ti")
+		tells(ctx, "data-demo-0; data-demo-1; data-demo-2: cannot expand from 1Gi to 10Ti")
 		resize("1Gi")
 		b.settles(ctx)
 	})

@@ -109,12 +109,12 @@ func decideResize(claim *corev1.PersistentVolumeClaim, wanted resource.Quantity,
 		}
 		return resize{}
 	}
-	grows := resize{waiting: fmt.Sprintf("%s grows from %s to %s", claim.Name, has.String(), wanted.String())}
+	grows := resize{waiting: fmt.Sprintf("expanding %s from %s to %s", claim.Name, has.String(), wanted.String())}
 	switch c := asked.Cmp(wanted); {
 	case c == 0:
 		return grows
 	case c < 0 && (class == nil || !ptr.Deref(class.AllowVolumeExpansion, false)):
-		return resize{refused: fmt.Sprintf("cannot grow from %s to %s, because %s does not allow volume expansion. Set storage.size back to %s, or set allowVolumeExpansion in the class",
+		return resize{refused: fmt.Sprintf("cannot expand from %s to %s because %s does not allow volume expansion. Set storage.size back to %s, or set allowVolumeExpansion in the class",
 			has.String(), wanted.String(), className(claim), has.String())}
 	}
 	grows.request = &wanted
@@ -134,9 +134,9 @@ func waitsForVolume(claim *corev1.PersistentVolumeClaim, class *storagev1.Storag
 	case claim.DeletionTimestamp != nil || claim.Spec.VolumeName != "":
 		return ""
 	case class == nil && ptr.Deref(claim.Spec.StorageClassName, "") != "":
-		return fmt.Sprintf("no volume yet, because there is no %s. Create it, or set storage.storageClassName to one that exists (possible until the cluster has started)", className(claim))
+		return fmt.Sprintf("no volume yet, because %s does not exist. Create it, or set storage.storageClassName to an existing class (possible until the cluster has started)", className(claim))
 	case scheduled && now.Sub(claim.CreationTimestamp.Time) > patience:
-		return fmt.Sprintf("no volume of %s after %d minutes. `kubectl describe pvc --namespace %s` shows why", className(claim), int(patience.Minutes()), claim.Namespace)
+		return fmt.Sprintf("no volume from %s after %d minutes. `kubectl describe pvc --namespace %s` shows why", className(claim), int(patience.Minutes()), claim.Namespace)
 	}
 	return ""
 }

@@ -64,13 +64,13 @@ func TestAVolumeGrowsOrIsGivenUpAndNeverShrinks(t *testing.T) {
 		"no volume yet":                  {asks: "1Gi", wanted: "2Gi", class: grows},
 		"more than was asked for":        {asks: "2Gi", has: "3Gi", wanted: "2Gi"},
 		"larger than wanted by now":      {asks: "4Gi", has: "4Gi", wanted: "2Gi"},
-		"too small":                      {asks: "1Gi", has: "1Gi", wanted: "2Gi", class: grows, request: "2Gi", waiting: "data-demo-0 grows from 1Gi to 2Gi"},
-		"too small, asked for already":   {asks: "2Gi", has: "1Gi", wanted: "2Gi", class: grows, waiting: "data-demo-0 grows from 1Gi to 2Gi"},
-		"too small, and cannot grow":     {asks: "1Gi", has: "1Gi", wanted: "2Gi", class: &storagev1.StorageClass{}, refused: "cannot grow from 1Gi to 2Gi, because StorageClass fast does not allow volume expansion. Set storage.size back to 1Gi"},
-		"too small, and its class gone":  {asks: "1Gi", has: "1Gi", wanted: "2Gi", refused: "cannot grow from 1Gi to 2Gi"},
+		"too small":                      {asks: "1Gi", has: "1Gi", wanted: "2Gi", class: grows, request: "2Gi", waiting: "expanding data-demo-0 from 1Gi to 2Gi"},
+		"too small, asked for already":   {asks: "2Gi", has: "1Gi", wanted: "2Gi", class: grows, waiting: "expanding data-demo-0 from 1Gi to 2Gi"},
+		"too small, and cannot grow":     {asks: "1Gi", has: "1Gi", wanted: "2Gi", class: &storagev1.StorageClass{}, refused: "cannot expand from 1Gi to 2Gi because StorageClass fast does not allow volume expansion. Set storage.size back to 1Gi"},
+		"too small, and its class gone":  {asks: "1Gi", has: "1Gi", wanted: "2Gi", refused: "cannot expand from 1Gi to 2Gi"},
 		"not granted, set back":          {asks: "10Ti", has: "1Gi", wanted: "1Gi", request: "1025Mi"},
 		"not granted, set back already":  {asks: "1025Mi", has: "1Gi", wanted: "1Gi"},
-		"not granted, set back halfway":  {asks: "10Ti", has: "1Gi", wanted: "2Gi", request: "2Gi", waiting: "data-demo-0 grows from 1Gi to 2Gi"},
+		"not granted, set back halfway":  {asks: "10Ti", has: "1Gi", wanted: "2Gi", request: "2Gi", waiting: "expanding data-demo-0 from 1Gi to 2Gi"},
 		"not granted, set below its own": {asks: "10Ti", has: "2Gi", wanted: "1Gi", request: "2049Mi"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -101,11 +101,11 @@ func TestAClaimThatWaitsForItsVolumeNamesItsClass(t *testing.T) {
 	}
 	atOnce := &storagev1.StorageClass{}
 	forPod := &storagev1.StorageClass{VolumeBindingMode: ptr.To(storagev1.VolumeBindingWaitForFirstConsumer)}
-	require.Contains(t, waitsForVolume(made(0, asIs), nil, now), "no volume yet, because there is no StorageClass fast")
+	require.Contains(t, waitsForVolume(made(0, asIs), nil, now), "no volume yet, because StorageClass fast does not exist")
 	require.Empty(t, waitsForVolume(made(time.Second, asIs), atOnce, now), "it may still come")
-	require.Contains(t, waitsForVolume(made(time.Hour, asIs), atOnce, now), "no volume of StorageClass fast after 2 minutes. `kubectl describe pvc --namespace shop`")
+	require.Contains(t, waitsForVolume(made(time.Hour, asIs), atOnce, now), "no volume from StorageClass fast after 2 minutes. `kubectl describe pvc --namespace shop`")
 	require.Empty(t, waitsForVolume(made(time.Hour, asIs), forPod, now), "it is the pod that waits")
-	require.Contains(t, waitsForVolume(made(time.Hour, scheduled), forPod, now), "of StorageClass fast")
+	require.Contains(t, waitsForVolume(made(time.Hour, scheduled), forPod, now), "from StorageClass fast")
 	none := func(c *corev1.PersistentVolumeClaim) { c.Spec.StorageClassName = nil }
 	require.Empty(t, waitsForVolume(made(0, none), nil, now))
 	require.Contains(t, waitsForVolume(made(time.Hour, none), nil, now), "the default StorageClass (there is none)")

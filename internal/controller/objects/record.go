@@ -65,7 +65,7 @@ func ReadRecord(cm *corev1.ConfigMap) (*coordinator.Record, error) {
 			return nil, fmt.Errorf("ConfigMap %s is damaged: %w", cm.Name, err)
 		}
 	default:
-		return nil, fmt.Errorf("ConfigMap %s has format %q; this build knows formats %s and %s", cm.Name, format, formatOne, formatTwo)
+		return nil, fmt.Errorf("ConfigMap %s has format %q; this version supports formats %s and %s", cm.Name, format, formatOne, formatTwo)
 	}
 	r := &coordinator.Record{}
 	if err := json.Unmarshal(plain, r); err != nil {
