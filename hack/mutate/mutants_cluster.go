@@ -7,7 +7,7 @@ var clusterMutants = []mutant{
 	{
 		name: "treat an unreachable node as empty", breaks: "an unreachable node is unknown, never empty",
 		file: "internal/kv/coordinator/group.go", in: "func (g *group) broken(",
-		old: "if n == nil {\n\t\treturn \"\"", new: "if n == nil {\n\t\treturn \"its node does not have it\"",
+		old: "if n == nil {\n\t\treturn \"\"", new: "if n == nil {\n\t\treturn \"it is missing from its node\"",
 		killers: []killer{{coordinatorTests, "."}},
 	},
 	{

@@ -25,7 +25,7 @@ func irreplaceable(t *testing.T, copies int, f Fault) []coordinator.Blocked {
 	require.Equal(t, 2, r.Faults)
 	for _, b := range r.Blocked {
 		require.Equal(t, map[int]coordinator.Reason{1: coordinator.ReasonDataLost, 2: coordinator.ReasonQuorumLost}[copies], b.Reason)
-		require.Contains(t, b.Message, "bring back one of the volumes")
+		require.Contains(t, b.Message, "reattach one of the volumes")
 	}
 	return r.Blocked
 }

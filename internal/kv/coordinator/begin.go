@@ -19,28 +19,28 @@ func (mv *move) begin() bool {
 		return mv.makeWay(*voter)
 	}
 	if reason := mv.notNow(); reason != "" {
-		mv.p.wait("partition %d: the copy for %s waits: %s", mv.partition, seat, reason)
+		mv.p.wait("partition %d: the new replica on %s is delayed: %s", mv.partition, seat, reason)
 		return false
 	}
 	n := mv.p.nodes[target]
 	switch {
 	case mv.p.replaced(target):
-		mv.p.wait("partition %d: the copy for %s waits for its new volume", mv.partition, seat)
+		mv.p.wait("partition %d: the new replica on %s is waiting for the node's new volume", mv.partition, seat)
 		return false
 	case n == nil:
-		mv.p.wait("partition %d: the copy for %s waits: it does not answer", mv.partition, seat)
+		mv.p.wait("partition %d: the new replica on %s is delayed: the node is not responding", mv.partition, seat)
 		return false
 	case !mv.p.current(n) || !mv.p.current(mv.leader.node):
 		return false // the newest map is on its way to them
 	case n.status.Draining:
-		mv.p.wait("partition %d: the copy for %s waits: it is being drained", mv.partition, seat)
+		mv.p.wait("partition %d: the new replica on %s is delayed: the node is draining", mv.partition, seat)
 		return false
 	}
 	if mv.on(n) != nil {
 		return false // a former copy is deleted first, by proof: see planCleanups
 	}
 	if problem := roomFor(n.status, mv.bytes()); problem != "" {
-		mv.p.block(ReasonNotEnoughRoom, "partition %d (%s) should get a copy on %s: %s", mv.partition, formatBytes(mv.bytes()), seat, problem)
+		mv.p.block(ReasonNotEnoughRoom, "partition %d (%s) needs a replica on %s: %s", mv.partition, formatBytes(mv.bytes()), seat, problem)
 		return false
 	}
 	return mv.p.partitionStep(mv.partition, Step{
@@ -66,10 +66,12 @@ func (mv *move) target() cluster.NodeID {
 // safety is given up, as long as the others are a good majority.
 func (mv *move) makeWay(voter cluster.Replica) bool {
 	if reason := mv.unsafeToRemove(voter, mv.config.Voters); reason != "" {
-		mv.p.block(ReasonReplicaRefused, "partition %d: the copy on %s must be replaced (%s), but cannot be yet: %s", mv.partition, mv.p.seatOf(voter.Node), mv.broken(voter), reason)
+		mv.p.block(ReasonReplicaRefused, "partition %d: the replica on %s must be replaced (%s), but cannot be yet: %s",
+			mv.partition, mv.p.seatOf(voter.Node), mv.broken(voter), reason)
 		return false
 	}
-	mv.change(cluster.ChangeConfig{Remove: []uint64{voter.ID}}, fmt.Sprintf("the copy on %s is replaced: %s", mv.p.seatOf(voter.Node), mv.broken(voter)))
+	mv.change(cluster.ChangeConfig{Remove: []uint64{voter.ID}}, fmt.Sprintf("replacing the replica on %s: %s",
+		mv.p.seatOf(voter.Node), mv.broken(voter)))
 	return true
 }
 
@@ -81,7 +83,7 @@ func (mv *move) notNow() string {
 	}
 	for _, r := range mv.config.Voters {
 		if slices.Contains(mv.want, r.Node) && !mv.good(r.ID) {
-			return fmt.Sprintf("the copy on %s is not in order", mv.p.seatOf(r.Node))
+			return fmt.Sprintf("the replica on %s is unhealthy", mv.p.seatOf(r.Node))
 		}
 	}
 	return ""
@@ -106,11 +108,11 @@ func (mv *move) why(target cluster.NodeID) string {
 	seat := mv.p.seatOf(target)
 	switch mv.cause {
 	case CauseRepair:
-		return fmt.Sprintf("%s gets a copy in place of one that is lost", seat)
+		return fmt.Sprintf("%s gets a replica to replace a lost one", seat)
 	case CauseReplication:
-		return fmt.Sprintf("%s gets a further copy: the replication factor is %d", seat, mv.p.m.ReplicationFactor)
+		return fmt.Sprintf("%s gets an additional replica: the replication factor is %d", seat, mv.p.m.ReplicationFactor)
 	case CauseScaleIn:
-		return fmt.Sprintf("%s takes over from a node that leaves", seat)
+		return fmt.Sprintf("%s takes over from a leaving node", seat)
 	}
-	return fmt.Sprintf("%s gets its share", seat)
+	return fmt.Sprintf("%s gets its share of replicas", seat)
 }

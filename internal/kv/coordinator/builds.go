@@ -19,7 +19,7 @@ import (
 func (p *planner) followBuilds(next *cluster.Map) {
 	if format := p.commonFormat(next); format > next.Format() {
 		next.BatchFormat = format
-		p.event("FormatRaised", "all nodes can read format %d of the log by now, and may write it: older builds cannot take part any more", format)
+		p.event("FormatRaised", "all nodes now support log format %d and may write it: older versions can no longer join", format)
 	}
 	for _, n := range p.nodes {
 		next.HasUsers = next.HasUsers || n.status.UsersRevision > 0
@@ -50,7 +50,8 @@ func (p *planner) isTooOld(n *node) bool {
 	if max(n.status.BatchFormat, 1) >= p.m.Format() {
 		return false
 	}
-	p.block(ReasonBuildTooOld, "%s runs kvnode %s, which cannot read what the other nodes write: run their build there, or a newer one", n.seat.Name, n.status.Version)
+	p.block(ReasonBuildTooOld, "%s runs kvnode %s, which cannot read the log format of the other nodes: upgrade it to at least "+
+		"their version", n.seat.Name, n.status.Version)
 	return true
 }
 
@@ -64,7 +65,8 @@ func (p *planner) knowDatabases(first *cluster.Map) bool {
 	}
 	for _, member := range first.Members {
 		if n := p.nodes[member.ID]; n.status.BatchFormat < databasesFormat {
-			p.block(ReasonBuildTooOld, "%s runs kvnode %s, in which database 0 cannot be whole: run a newer one there", n.seat.Name, n.status.Version)
+			p.block(ReasonBuildTooOld, "%s runs kvnode %s, which does not support a single-partition database 0: upgrade it",
+				n.seat.Name, n.status.Version)
 			return false
 		}
 	}

@@ -56,7 +56,7 @@ func TestANodeThatCannotReadWhatTheOthersWriteIsNotTakenIn(t *testing.T) {
 	}
 	require.Len(t, w.savedMap().Members, 3)
 	require.Equal(t, coordinator.ReasonBuildTooOld, w.last.Blocked[0].Reason)
-	require.Contains(t, w.last.Blocked[0].Message, "n3 runs kvnode simulated, which cannot read what the other nodes write")
+	require.Contains(t, w.last.Blocked[0].Message, "n3 runs kvnode simulated, which cannot read the log format of the other nodes")
 	w.c.SetBuild("n3", 2, 0)
 	w.settle(100)
 	w.requireSettled()
@@ -91,7 +91,7 @@ func TestOldNodesDoNotBeginWithWholeDatabases(t *testing.T) {
 	}
 	require.Nil(t, w.savedMap())
 	require.Equal(t, coordinator.ReasonBuildTooOld, w.last.Blocked[0].Reason)
-	require.Contains(t, w.last.Blocked[0].Message, "n0 runs kvnode simulated, in which database 0 cannot be whole")
+	require.Contains(t, w.last.Blocked[0].Message, "n0 runs kvnode simulated, which does not support a single-partition database 0")
 	w.c.SetBuild("n0", 4, 0)
 	w.settle(100)
 	require.Equal(t, ring.Whole, w.savedMap().Databases)

@@ -26,13 +26,13 @@ func (p *planner) planCleanups() {
 			p.Remaining.Cleanups++
 			proof := orphanProof(p, g, r)
 			if failed := firstFailed(proof); failed != nil {
-				p.note("partition %d: the former copy on %s stays for now: %s", g.partition, r.node.seat.Name, failed.Message)
+				p.note("partition %d: the old replica on %s cannot be deleted yet: %s", g.partition, r.node.seat.Name, failed.Message)
 				continue
 			}
 			p.partitionStep(g.partition, Step{
 				Seat:   r.node.seat.Name,
 				Remove: &cluster.RemoveReplica{ClusterID: p.m.ClusterID, Partition: g.partition, ID: r.ID, ConfIndex: g.config.Index},
-				Note:   fmt.Sprintf("replica %d on %s is no part of the group any more", r.ID, r.node.seat.Name),
+				Note:   fmt.Sprintf("replica %d on %s is no longer in the Raft group", r.ID, r.node.seat.Name),
 				Proof:  proof,
 			})
 		}

@@ -168,7 +168,7 @@ func (c *Coordinator) input(spec Spec, record *Record, observation Observation) 
 func (c *Coordinator) Plan(ctx context.Context) (Decision, error) {
 	record, err := c.config.Store.Load(ctx)
 	if err != nil {
-		return Decision{}, fmt.Errorf("load the record: %w", err)
+		return Decision{}, fmt.Errorf("load the cluster record: %w", err)
 	}
 	c.passMu.Lock()
 	defer c.passMu.Unlock()
@@ -188,7 +188,7 @@ func (c *Coordinator) Tick(ctx context.Context) (Result, error) {
 	spec := c.currentSpec()
 	record, err := c.config.Store.Load(ctx)
 	if err != nil {
-		return Result{At: c.config.Clock(), Blocked: []Blocked{{ReasonRecordUnreadable, err.Error()}}}, fmt.Errorf("load the record: %w", err)
+		return Result{At: c.config.Clock(), Blocked: []Blocked{{ReasonRecordUnreadable, err.Error()}}}, fmt.Errorf("load the cluster record: %w", err)
 	}
 	in := c.input(spec, record, c.observe(ctx, spec))
 	if err := ctx.Err(); err != nil {
@@ -229,11 +229,11 @@ func (c *Coordinator) settleRecord(ctx context.Context, in *Input) (Decision, []
 			record.Initialized = true
 		}
 		if err := c.config.Store.Save(ctx, record); err != nil {
-			return d, nil, fmt.Errorf("save the record: %w", err)
+			return d, nil, fmt.Errorf("save the cluster record: %w", err)
 		}
 		in.Record = record
 	}
-	return Decision{}, events, errors.New("the plan keeps changing the map: this is a defect")
+	return Decision{}, events, errors.New("the plan keeps changing the cluster map: this is a bug")
 }
 
 // keepAccount saves the account of the rebalance when it begins, grows or ends.
@@ -245,7 +245,7 @@ func (c *Coordinator) keepAccount(ctx context.Context, record *Record, account *
 	record = record.Clone()
 	record.Rebalance = account
 	if err := c.config.Store.Save(ctx, record); err != nil {
-		return fmt.Errorf("save the record: %w", err)
+		return fmt.Errorf("save the cluster record: %w", err)
 	}
 	return nil
 }
@@ -283,7 +283,7 @@ func (c *Coordinator) log(r Result) {
 		case s.Err == nil:
 			c.config.Logger.Info("step done", "step", s.Step.String(), "why", s.Step.Note)
 		case errors.Is(s.Err, cluster.ErrConflict) || errors.Is(s.Err, cluster.ErrNotLeader):
-			c.config.Logger.Debug("step came too late", "step", s.Step.String(), "error", s.Err)
+			c.config.Logger.Debug("step is obsolete", "step", s.Step.String(), "error", s.Err)
 		default:
 			c.config.Logger.Warn("step failed", "step", s.Step.String(), "why", s.Step.Note, "error", s.Err)
 		}

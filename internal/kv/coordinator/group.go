@@ -125,9 +125,9 @@ func (g *group) broken(r cluster.Replica) string {
 	member := g.v.member[r.Node]
 	switch {
 	case member == nil:
-		return "its node is no member"
+		return "its node is not a member"
 	case member.State == cluster.MemberLost:
-		return "the volume of its node is lost"
+		return "its node's volume is lost"
 	}
 	n := g.v.nodes[r.Node]
 	if n == nil {
@@ -137,7 +137,7 @@ func (g *group) broken(r cluster.Replica) string {
 	switch {
 	case reported == nil || reported.ID != r.ID:
 		if g.v.current(n) && (reported != nil || !g.hasYetToSplit(n)) {
-			return "its node does not have it"
+			return "it is missing from its node"
 		}
 	case reported.State == cluster.ReplicaRefused:
 		return "it is damaged: " + reported.Reason

@@ -22,7 +22,8 @@ import (
 // create makes the first map, when every wanted node answered and is empty.
 func (p *planner) create() {
 	if wanted := p.spec.wanted(); wanted < p.spec.ReplicationFactor || wanted == 0 {
-		p.block(ReasonTooFewNodes, "%d nodes are wanted, fewer than the replication factor %d: ask for more nodes or fewer copies", wanted, p.spec.ReplicationFactor)
+		p.block(ReasonTooFewNodes, "%d nodes are requested, fewer than the replication factor %d: add nodes or lower the "+
+			"replication factor", wanted, p.spec.ReplicationFactor)
 		return
 	}
 	if !p.allWantedAnswer() {
@@ -43,7 +44,7 @@ func (p *planner) allWantedAnswer() bool {
 		}
 	}
 	if len(missing) > 0 {
-		p.block(ReasonWaitingForNodes, "the cluster is made when all of its nodes answer; waiting for %s", list(missing))
+		p.block(ReasonWaitingForNodes, "the cluster is created once all of its nodes respond; waiting for %s", list(missing))
 	}
 	return len(missing) == 0
 }
@@ -90,7 +91,7 @@ func (p *planner) confirm() {
 		// under a new name, so that the first map can do no harm wherever it is.
 		if first := p.firstMap(); p.knowDatabases(first) && p.canRestore(first) {
 			p.NextMap = first
-			p.event("ClusterCreated", "cluster %s takes the place of %s, which never started", first.ClusterID, p.m.ClusterID)
+			p.event("ClusterCreated", "cluster %s replaces %s, which never started", first.ClusterID, p.m.ClusterID)
 		}
 		return
 	}
@@ -100,13 +101,13 @@ func (p *planner) confirm() {
 		return
 	}
 	if len(waiting) > 0 {
-		p.block(ReasonWaitingForNodes, "the first map is being handed out; waiting for %s", list(waiting))
+		p.block(ReasonWaitingForNodes, "distributing the initial cluster map; waiting for %s", list(waiting))
 		return
 	}
 	if confirmed > 0 && (isFinished(p.m) || p.isRestored()) {
 		p.MarkInitialized = true
 		p.Steps = nil
-		p.event("ClusterInitialized", "all nodes have confirmed the first map")
+		p.event("ClusterInitialized", "all nodes have confirmed the initial cluster map")
 	}
 }
 

@@ -145,7 +145,7 @@ func TestWhatIsInTheWayIsSaid(t *testing.T) {
 		says   string
 	}{
 		"no seats": {func(in *coordinator.Input) { in.Spec.Seats = nil },
-			coordinator.ReasonTooFewNodes, "0 nodes are wanted"},
+			coordinator.ReasonTooFewNodes, "0 nodes are requested"},
 		"fewer nodes than copies": {func(in *coordinator.Input) { in.Spec.ReplicationFactor = 4 },
 			coordinator.ReasonTooFewNodes, "replication factor 4"},
 		"no copies": {func(in *coordinator.Input) { in.Spec.ReplicationFactor = 0 },
@@ -155,7 +155,7 @@ func TestWhatIsInTheWayIsSaid(t *testing.T) {
 		"no virtual nodes": {func(in *coordinator.Input) { in.Spec.VirtualNodes = 0 },
 			coordinator.ReasonInvalidSpec, "virtual nodes"},
 		"a seat twice": {func(in *coordinator.Input) { in.Spec.Seats[1].Name = "n0" },
-			coordinator.ReasonInvalidSpec, "n0 is named twice"},
+			coordinator.ReasonInvalidSpec, "n0 is listed twice"},
 		"a seat without a name": {func(in *coordinator.Input) { in.Spec.Seats[1].Name = "" },
 			coordinator.ReasonInvalidSpec, "no name"},
 		"a node does not answer": {func(in *coordinator.Input) {

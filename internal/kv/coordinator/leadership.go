@@ -53,7 +53,7 @@ func (p *planner) planLeaders() {
 		if p.partitionStep(g.partition, Step{
 			Seat:    g.leader.node.seat.Name,
 			Leader:  &cluster.TransferLeader{ClusterID: p.m.ClusterID, Partition: g.partition, To: to.ID},
-			Note:    fmt.Sprintf("%s leads its share: %s leads more", p.seatOf(to.Node), g.leader.node.seat.Name),
+			Note:    fmt.Sprintf("balancing leadership: %s leads fewer partitions than %s", p.seatOf(to.Node), g.leader.node.seat.Name),
 			Balance: true,
 		}) {
 			transfers++

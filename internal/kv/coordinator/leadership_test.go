@@ -82,7 +82,7 @@ func TestNoLeadershipGoesToADrainingNode(t *testing.T) {
 	}
 	require.Zero(t, w.last.Health.Leaders["n1"])
 	require.Equal(t, coordinator.ReasonWaiting, w.last.Blocked[0].Reason, "copies for n1 wait until it is done")
-	require.Contains(t, w.last.Blocked[0].Message, "n1 waits: it is being drained")
+	require.Contains(t, w.last.Blocked[0].Message, "n1 is delayed: the node is draining")
 	w.c.Stop("n1")
 	w.c.Start("n1")
 	w.settle(300)

@@ -64,10 +64,11 @@ func (p *planner) anchored() bool {
 		}
 	}
 	if wantedUnknown == 0 && len(p.bySeat) > 0 {
-		p.block(ReasonDataLost, "cluster %s was initialised, and now every node answers without its data: nothing is started on empty volumes. Bring back at least one of the volumes of %s, or delete the cluster and make a new one",
+		p.block(ReasonDataLost, "cluster %s was initialized, but every node now reports no data, and the cluster will not start on empty "+
+			"volumes. Reattach at least one of the volumes of %s, or delete and recreate the cluster",
 			p.m.ClusterID, list(memberNames(p.m)))
 	} else {
-		p.block(ReasonUnavailable, "no member of the cluster answers; waiting for %s", list(memberNames(p.m)))
+		p.block(ReasonUnavailable, "no member of the cluster is responding; waiting for %s", list(memberNames(p.m)))
 	}
 	return false
 }
@@ -96,13 +97,14 @@ func (p *planner) followSeats(next *cluster.Map) {
 			describe(known, n)
 			if known.State == cluster.MemberLost {
 				known.State = cluster.MemberActive
-				p.event("MemberBack", "%s is back as node %s, which was taken for lost", n.seat.Name, n.status.Node.Short())
+				p.event("MemberBack", "%s is back as node %s, which was considered lost", n.seat.Name, n.status.Node.Short())
 			}
 		}
 		for _, other := range membersAt(next, n.seat.Name) {
 			if other.ID != n.status.Node && other.State != cluster.MemberLost && p.nodes[other.ID] == nil {
 				other.State = cluster.MemberLost
-				p.event("MemberLost", "%s answers as node %s: the volume of node %s is lost", n.seat.Name, n.status.Node.Short(), other.ID.Short())
+				p.event("MemberLost", "%s now responds as node %s: the volume of node %s is lost",
+					n.seat.Name, n.status.Node.Short(), other.ID.Short())
 			}
 		}
 	}
@@ -133,7 +135,8 @@ func (p *planner) dropMembers(next *cluster.Map) {
 		if !Proven(proof) {
 			return false
 		}
-		p.event("MemberRemoved", "%s (node %s) is no member any more: nothing is on it, and every partition is full without it", member.Name, member.ID.Short())
+		p.event("MemberRemoved", "%s (node %s) is no longer a member: it holds no replicas, and every partition is fully "+
+			"replicated without it", member.Name, member.ID.Short())
 		return true
 	})
 }

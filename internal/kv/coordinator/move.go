@@ -78,7 +78,7 @@ func (p *planner) planMoves() {
 	if len(p.waits) > 0 && p.Remaining.Active == 0 && len(p.busy) == 0 {
 		message := p.waits[0]
 		if more := len(p.waits) - 1; more > 0 {
-			message += fmt.Sprintf(" (and %d more wait)", more)
+			message += fmt.Sprintf(" (and %d more waiting)", more)
 		}
 		p.block(ReasonWaiting, "%s", message)
 	}
@@ -97,17 +97,18 @@ func (p *planner) start(active int, unknown []uint32) int {
 			case p.spec.Paused && !urgent:
 				if !held["paused"] {
 					held["paused"] = true
-					p.block(ReasonPaused, "moves are paused: %d copies wait to be moved", p.Remaining.ByCause[CauseScaleIn]+p.Remaining.ByCause[CauseBalance])
+					p.block(ReasonPaused, "rebalancing is paused: %d replicas are waiting to move",
+						p.Remaining.ByCause[CauseScaleIn]+p.Remaining.ByCause[CauseBalance])
 				}
 			case p.splitting && cause == CauseBalance:
 				if !held["splitting"] {
 					held["splitting"] = true
-					p.note("moves for an even load begin when the partitions are split")
+					p.note("rebalancing starts after the partitions are split")
 				}
 			case len(unknown) > 0 && !urgent:
 				if !held["unknown"] {
 					held["unknown"] = true
-					p.note("no moves begin while it is not known where partitions %s are", list(unknown))
+					p.note("no moves start while the replica locations of partitions %s are unknown", list(unknown))
 				}
 			case active >= p.spec.MaxConcurrentMoves:
 				return active
@@ -204,10 +205,12 @@ func (mv *move) tendLearners() {
 		broken := mv.broken(learner)
 		switch {
 		case broken != "":
-			mv.change(cluster.ChangeConfig{Remove: []uint64{learner.ID}}, fmt.Sprintf("the copy on %s is of no use: %s", mv.p.seatOf(learner.Node), broken))
+			mv.change(cluster.ChangeConfig{Remove: []uint64{learner.ID}}, fmt.Sprintf("the replica on %s is unusable: %s",
+				mv.p.seatOf(learner.Node), broken))
 			return
 		case !slices.Contains(mv.missing, learner.Node):
-			mv.change(cluster.ChangeConfig{Remove: []uint64{learner.ID}}, fmt.Sprintf("the copy on %s is not wanted any more", mv.p.seatOf(learner.Node)))
+			mv.change(cluster.ChangeConfig{Remove: []uint64{learner.ID}}, fmt.Sprintf("the replica on %s is no longer needed",
+				mv.p.seatOf(learner.Node)))
 			return
 		}
 	}
@@ -217,9 +220,9 @@ func (mv *move) tendLearners() {
 			return
 		}
 	}
-	seat, state := mv.p.seatOf(mv.config.Learners[0].Node), "is being filled"
+	seat, state := mv.p.seatOf(mv.config.Learners[0].Node), "is catching up"
 	if mv.stalled() {
-		state = "does not answer, and waits to be filled"
+		state = "is not responding and has not caught up"
 	}
 	mv.p.wait("partition %d: %s %s", mv.partition, seat, state)
 }
@@ -238,7 +241,8 @@ func (mv *move) promote(learner cluster.Replica) {
 		return
 	}
 	if reason := mv.unsafeToRemove(*old, voters); reason != "" {
-		mv.p.wait("partition %d: %s has caught up; the copy on %s stays for now: %s", mv.partition, target, mv.p.seatOf(old.Node), reason)
+		mv.p.wait("partition %d: %s has caught up; the replica on %s cannot be removed yet: %s",
+			mv.partition, target, mv.p.seatOf(old.Node), reason)
 		return
 	}
 	if old.ID == mv.leader.ID {
@@ -248,7 +252,8 @@ func (mv *move) promote(learner cluster.Replica) {
 		mv.change(cluster.ChangeConfig{Promote: []uint64{learner.ID}}, fmt.Sprintf("%s has caught up and will take over from %s", target, mv.p.seatOf(old.Node)))
 		return
 	}
-	mv.change(cluster.ChangeConfig{Promote: []uint64{learner.ID}, Remove: []uint64{old.ID}}, fmt.Sprintf("%s has caught up and takes the place of %s", target, mv.p.seatOf(old.Node)))
+	mv.change(cluster.ChangeConfig{Promote: []uint64{learner.ID}, Remove: []uint64{old.ID}}, fmt.Sprintf("%s has caught up and replaces %s",
+		target, mv.p.seatOf(old.Node)))
 }
 
 // removeExtra removes one voter that is too many.
@@ -258,16 +263,16 @@ func (mv *move) removeExtra() {
 		return
 	}
 	if reason := mv.unsafeToRemove(*old, mv.config.Voters); reason != "" {
-		mv.p.wait("partition %d: the copy on %s is too many and stays for now: %s", mv.partition, mv.p.seatOf(old.Node), reason)
+		mv.p.wait("partition %d: the surplus replica on %s cannot be removed yet: %s", mv.partition, mv.p.seatOf(old.Node), reason)
 		return
 	}
 	if old.ID == mv.leader.ID {
 		if !mv.handOver() {
-			mv.p.wait("partition %d: nobody can take the leadership from %s yet", mv.partition, mv.p.seatOf(old.Node))
+			mv.p.wait("partition %d: no replica can take over leadership from %s yet", mv.partition, mv.p.seatOf(old.Node))
 		}
 		return
 	}
-	mv.change(cluster.ChangeConfig{Remove: []uint64{old.ID}}, fmt.Sprintf("the copy on %s is one too many", mv.p.seatOf(old.Node)))
+	mv.change(cluster.ChangeConfig{Remove: []uint64{old.ID}}, fmt.Sprintf("the replica on %s is surplus", mv.p.seatOf(old.Node)))
 }
 
 // worst chooses, from the voters that are not wanted, the one to go first:
@@ -323,9 +328,9 @@ func (mv *move) unsafeToRemove(old cluster.Replica, voters []cluster.Replica) st
 	}
 	switch {
 	case good <= stay/2:
-		return fmt.Sprintf("without it there would be no majority, since %s is not in order", list(bad))
+		return fmt.Sprintf("removing it would lose quorum, because the replica on %s is unhealthy", list(bad))
 	case len(bad) > 0 && mv.good(old.ID) && mv.broken(old) == "":
-		return fmt.Sprintf("the copy on %s is not in order", list(bad))
+		return fmt.Sprintf("the replica on %s is unhealthy", list(bad))
 	}
 	return ""
 }
@@ -350,7 +355,7 @@ func (mv *move) handOver() bool {
 	mv.p.partitionStep(mv.partition, Step{
 		Seat:   mv.leader.node.seat.Name,
 		Leader: &cluster.TransferLeader{ClusterID: mv.p.m.ClusterID, Partition: mv.partition, To: to.ID},
-		Note:   fmt.Sprintf("%s hands over to %s before its copy goes", mv.leader.node.seat.Name, mv.p.seatOf(to.Node)),
+		Note:   fmt.Sprintf("%s transfers leadership to %s before its replica is removed", mv.leader.node.seat.Name, mv.p.seatOf(to.Node)),
 	})
 	return true
 }

@@ -30,7 +30,7 @@ func (p *planner) settings() cluster.Settings {
 		}
 	}
 	if len(waiting) > 0 {
-		p.note("TLS between nodes is required once all of them use it; waiting for %s", list(slices.Sorted(maps.Keys(waiting))))
+		p.note("TLS between nodes becomes mandatory once all nodes use it; waiting for %s", list(slices.Sorted(maps.Keys(waiting))))
 		s.RequirePeerTLS = false
 	}
 	return s

@@ -36,7 +36,7 @@ func TestTLSIsRequiredOnceEveryMemberUsesIt(t *testing.T) {
 	require.True(t, plan(nil, ready, ready).NextMap.Settings.RequirePeerTLS, "a new cluster has it from the start")
 	first := plan(nil, ready, cluster.PeerTLSStatus{})
 	require.False(t, first.NextMap.Settings.RequirePeerTLS)
-	require.Contains(t, first.Notes, "TLS between nodes is required once all of them use it; waiting for n1")
+	require.Contains(t, first.Notes, "TLS between nodes becomes mandatory once all nodes use it; waiting for n1")
 
 	m := first.NextMap
 	require.Nil(t, plan(m, ready, plain).NextMap)

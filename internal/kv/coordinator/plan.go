@@ -202,9 +202,9 @@ func (p *planner) memberStatus(seat string, member *cluster.Member, led map[clus
 	if n == nil {
 		s.Since, s.Problem = answer.AwaySince, p.doubts[seat].message
 		if s.Problem == "" && member != nil {
-			s.Problem = "another node answers in its place"
+			s.Problem = "a different node responds under its name"
 			if _, named := p.seats[seat]; !named {
-				s.Problem = "its seat is not named, so it is not asked"
+				s.Problem = "it is not in the list of nodes, so it is not queried"
 			}
 		}
 		return s

@@ -35,7 +35,7 @@ type Placed struct {
 // is can change with the leaders on the way.
 func Preview(in Input) (Forecast, error) {
 	if in.Record == nil || in.Record.Map == nil || !in.Record.Initialized {
-		return Forecast{}, errors.New("the cluster has no map yet: there is nothing to move")
+		return Forecast{}, errors.New("the cluster is not initialized yet: there is nothing to move")
 	}
 	exist := len(newView(in).groups)
 	in.Record = in.Record.Clone()
@@ -56,7 +56,7 @@ func Preview(in Input) (Forecast, error) {
 		}
 		in.Record.Map = d.NextMap
 	}
-	return Forecast{}, errors.New("the plan keeps changing the map: this is a defect")
+	return Forecast{}, errors.New("the plan keeps changing the cluster map: this is a bug")
 }
 
 func forecast(in Input, d Decision, exist int) Forecast {

@@ -63,7 +63,7 @@ func TestAPreviewForetellsHowManyCopiesMoveAndWhatEveryNodeHolds(t *testing.T) {
 func TestAPreviewOfWhatIsRefusedMovesNothing(t *testing.T) {
 	w := newWorld(t, coordinator.Spec{Partitions: 8, VirtualNodes: 64})
 	_, err := coordinator.Preview(w.input())
-	require.ErrorContains(t, err, "no map yet")
+	require.ErrorContains(t, err, "not initialized yet")
 	w.want(3, seats(4)...)
 	w.settle(500)
 	w.want(3, seats(2)...)

@@ -80,29 +80,29 @@ var (
 
 var seatUnwanted = predicate{"SeatUnwanted", func(s subject) (string, bool) {
 	seat, named := s.seats[s.seat]
-	return s.seat + " is not wanted", named && !seat.Wanted
+	return s.seat + " is marked for removal", named && !seat.Wanted
 }}
 
 var answersItself = predicate{"AnswersItself", func(s subject) (string, bool) {
 	if s.node != nil {
-		return fmt.Sprintf("%s answers as node %s", s.seat, s.node.status.Node.Short()), true
+		return fmt.Sprintf("%s responds as node %s", s.seat, s.node.status.Node.Short()), true
 	}
 	if d, doubted := s.doubts[s.seat]; doubted {
 		return d.message, false
 	}
-	return fmt.Sprintf("%s is not answered by node %s", s.seat, s.id.Short()), false
+	return fmt.Sprintf("%s does not respond as node %s", s.seat, s.id.Short()), false
 }}
 
 var answeredByAnother = predicate{"AnsweredByAnother", func(s subject) (string, bool) {
 	if other := s.bySeat[s.seat]; other != nil && s.nodes[s.id] == nil {
-		return fmt.Sprintf("%s answers as node %s and not %s", s.seat, other.status.Node.Short(), s.id.Short()), true
+		return fmt.Sprintf("%s responds as node %s instead of %s", s.seat, other.status.Node.Short(), s.id.Short()), true
 	}
-	return fmt.Sprintf("no other node answers at %s in place of %s", s.seat, s.id.Short()), false
+	return fmt.Sprintf("no other node responds at %s instead of %s", s.seat, s.id.Short()), false
 }}
 
 var offTheMap = predicate{"OffTheMap", func(s subject) (string, bool) {
 	if s.node == nil || s.node.member == nil {
-		return fmt.Sprintf("%s is no member at epoch %d", s.seat, s.m.Epoch), s.node != nil
+		return fmt.Sprintf("%s is not a member at epoch %d", s.seat, s.m.Epoch), s.node != nil
 	}
 	return fmt.Sprintf("%s is still a member (%s)", s.seat, s.node.member.State), false
 }}
@@ -110,18 +110,18 @@ var offTheMap = predicate{"OffTheMap", func(s subject) (string, bool) {
 var hasCurrentMap = predicate{"HasCurrentMap", func(s subject) (string, bool) {
 	switch {
 	case s.node == nil:
-		return fmt.Sprintf("which map %s has is not known", s.seat), false
+		return fmt.Sprintf("the cluster map of %s is unknown", s.seat), false
 	case s.node.status.ClusterID == "":
 		return s.seat + " never belonged to a cluster", true
 	case s.current(s.node):
-		return fmt.Sprintf("%s has the map of epoch %d", s.seat, s.m.Epoch), true
+		return fmt.Sprintf("%s has the cluster map of epoch %d", s.seat, s.m.Epoch), true
 	}
-	return fmt.Sprintf("%s has the map of epoch %d and not yet %d", s.seat, s.node.status.Epoch, s.m.Epoch), false
+	return fmt.Sprintf("%s has the cluster map of epoch %d, not yet %d", s.seat, s.node.status.Epoch, s.m.Epoch), false
 }}
 
 var holdsNothing = predicate{"HoldsNothing", func(s subject) (string, bool) {
 	if s.node == nil {
-		return fmt.Sprintf("what %s holds is not known", s.seat), false
+		return fmt.Sprintf("the replicas on %s are unknown", s.seat), false
 	}
 	if n := len(s.node.status.Replicas); n > 0 {
 		return fmt.Sprintf("%s holds %d replicas", s.seat, n), false
@@ -132,7 +132,7 @@ var holdsNothing = predicate{"HoldsNothing", func(s subject) (string, bool) {
 var offTheGroups = predicate{"OffTheGroups", func(s subject) (string, bool) {
 	for _, g := range s.groups {
 		if g.leader == nil {
-			return fmt.Sprintf("the members of partition %d are not proven: no leader", g.partition), false
+			return fmt.Sprintf("the members of partition %d cannot be confirmed: it has no leader", g.partition), false
 		}
 		if s.id != "" && mentions(g.config, s.id) {
 			return fmt.Sprintf("partition %d has a replica on %s", g.partition, s.seat), false
@@ -140,28 +140,28 @@ var offTheGroups = predicate{"OffTheGroups", func(s subject) (string, bool) {
 	}
 	for _, g := range s.unborn {
 		if g.hasBegun() {
-			return fmt.Sprintf("partition %d has just been split from another one", g.partition), false
+			return fmt.Sprintf("partition %d was just created by a split", g.partition), false
 		}
 	}
-	return fmt.Sprintf("no leader of the %d partitions counts on %s", len(s.groups), s.seat), true
+	return fmt.Sprintf("no leader of the %d partitions depends on %s", len(s.groups), s.seat), true
 }}
 
 var everyPartitionFull = predicate{"EveryPartitionFull", func(s subject) (string, bool) {
 	for _, g := range s.groups {
 		if !g.full(s.m.ReplicationFactor) {
-			return fmt.Sprintf("partition %d has not its %d caught-up copies", g.partition, s.m.ReplicationFactor), false
+			return fmt.Sprintf("partition %d has fewer than %d in-sync replicas", g.partition, s.m.ReplicationFactor), false
 		}
 	}
-	return fmt.Sprintf("every partition has %d caught-up copies", s.m.ReplicationFactor), len(s.groups) > 0
+	return fmt.Sprintf("every partition has %d in-sync replicas", s.m.ReplicationFactor), len(s.groups) > 0
 }}
 
 var holdersAnswer = predicate{"HoldersAnswer", func(s subject) (string, bool) {
 	for _, g := range s.groups {
 		if silent := g.silentVoter(); silent != nil {
-			return fmt.Sprintf("%s holds partition %d and does not answer itself", s.seatOf(silent.Node), g.partition), false
+			return fmt.Sprintf("%s holds partition %d and is not responding", s.seatOf(silent.Node), g.partition), false
 		}
 	}
-	return "every node that holds a partition answers", true
+	return "every node that holds a partition responds", true
 }}
 
 var enoughStay = predicate{"EnoughStay", func(s subject) (string, bool) {
@@ -171,7 +171,8 @@ var enoughStay = predicate{"EnoughStay", func(s subject) (string, bool) {
 			stay++
 		}
 	}
-	return fmt.Sprintf("%d wanted members answer, %d copies need as many", stay, s.m.ReplicationFactor), stay >= s.m.ReplicationFactor
+	return fmt.Sprintf("%d remaining members respond, and the replication factor is %d",
+		stay, s.m.ReplicationFactor), stay >= s.m.ReplicationFactor
 }}
 
 // check evaluates a proof about a node.
@@ -208,16 +209,17 @@ func (p *planner) planRemovals() {
 // does without it.
 func orphanProof(p *planner, g *group, r report) []Check {
 	if g.leader == nil {
-		return []Check{{"LeaderProven", false, "the group has no proven leader"}}
+		return []Check{{"LeaderProven", false, "the Raft group has no confirmed leader"}}
 	}
 	holdsData := r.State != cluster.ReplicaEmpty && r.State != cluster.ReplicaRefused
 	return []Check{
 		{"LeaderProven", true, fmt.Sprintf("%s leads in term %d", g.leader.node.seat.Name, g.leader.Term)},
-		{"CurrentMap", p.current(r.node) && p.current(g.leader.node), fmt.Sprintf("both have the map of epoch %d", p.m.Epoch)},
-		{"NotJoint", !g.config.Joint(), "no change of membership is under way"},
-		{"NotInTheGroup", !g.has(r), fmt.Sprintf("the leader does not have replica %d", r.ID)},
-		{"NotNewer", r.Config.Index <= g.config.Index && r.CommitIndex <= g.leader.CommitIndex, "the leader knows all that the replica knows"},
-		{"IDIsPast", !holdsData || r.ID < g.config.NextReplicaID, fmt.Sprintf("replica ID %d will not be used again", r.ID)},
-		{"GroupSound", !holdsData || g.sound(), "every voter of the group must answer and be caught up"},
+		{"CurrentMap", p.current(r.node) && p.current(g.leader.node), fmt.Sprintf("both have the cluster map of epoch %d", p.m.Epoch)},
+		{"NotJoint", !g.config.Joint(), "no membership change is in progress"},
+		{"NotInTheGroup", !g.has(r), fmt.Sprintf("the leader's configuration does not include replica %d", r.ID)},
+		{"NotNewer", r.Config.Index <= g.config.Index && r.CommitIndex <= g.leader.CommitIndex, "the leader is at least as up to date as " +
+			"the replica"},
+		{"IDIsPast", !holdsData || r.ID < g.config.NextReplicaID, fmt.Sprintf("replica ID %d will not be reused", r.ID)},
+		{"GroupSound", !holdsData || g.sound(), "every voter of the Raft group must respond and be in sync"},
 	}
 }

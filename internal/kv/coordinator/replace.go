@@ -26,22 +26,22 @@ var othersAnswer = predicate{"OthersAnswer", func(s subject) (string, bool) {
 		n := s.nodes[member.ID]
 		switch {
 		case member.State == cluster.MemberLost:
-			return fmt.Sprintf("the copies of %s are still being made anew", s.seatOf(member.ID)), false
+			return fmt.Sprintf("the replicas of %s are still being rebuilt", s.seatOf(member.ID)), false
 		case member.ID == s.id:
 		case n == nil:
-			return member.Name + " does not answer", false
+			return member.Name + " is not responding", false
 		case n.status.Draining:
 			return member.Name + " is stopping", false
 		}
 	}
-	return "all other nodes answer", true
+	return "all other nodes respond", true
 }}
 
 var othersWhole = predicate{"OthersWhole", func(s subject) (string, bool) {
 	fewest := max(1, s.copies()-1)
 	for _, g := range s.groups {
 		if g.leader == nil || g.config.Joint() || len(g.config.Learners) > 0 {
-			return fmt.Sprintf("partition %d has no leader at the moment, or its copies are moving", g.partition), false
+			return fmt.Sprintf("partition %d has no leader, or its replicas are moving", g.partition), false
 		}
 		others, here := 0, false
 		for _, r := range g.config.Voters {
@@ -49,21 +49,21 @@ var othersWhole = predicate{"OthersWhole", func(s subject) (string, bool) {
 			case r.Node == s.id:
 				here = true
 			case !g.good(r.ID) || g.broken(r) != "":
-				return fmt.Sprintf("the copy of partition %d on %s is not whole", g.partition, s.seatOf(r.Node)), false
+				return fmt.Sprintf("the replica of partition %d on %s is not in sync", g.partition, s.seatOf(r.Node)), false
 			default:
 				others++
 			}
 		}
 		switch {
 		case here && others == 0 && s.m.ReplicationFactor == 1:
-			return fmt.Sprintf("partition %d has its only copy on %s: raise replicationFactor first", g.partition, s.seat), false
+			return fmt.Sprintf("partition %d has its only replica on %s: raise replicationFactor first", g.partition, s.seat), false
 		case others < fewest:
-			return fmt.Sprintf("partition %d has %d copies elsewhere and needs %d", g.partition, others, fewest), false
+			return fmt.Sprintf("partition %d has %d replicas on other nodes and needs %d", g.partition, others, fewest), false
 		case here && others == 1:
-			return fmt.Sprintf("partition %d has yet to let go of its copy on %s", g.partition, s.seat), false
+			return fmt.Sprintf("partition %d has not yet removed its replica on %s", g.partition, s.seat), false
 		}
 	}
-	return fmt.Sprintf("each of the %d partitions has all its other copies, and they have caught up", len(s.groups)), len(s.groups) > 0
+	return fmt.Sprintf("all other replicas of the %d partitions are present and in sync", len(s.groups)), len(s.groups) > 0
 }}
 
 // planReplacements says which seats may lose their volume.
@@ -102,7 +102,8 @@ func (mv *move) letGo() bool {
 		if r.ID == mv.leader.ID {
 			return mv.handOver()
 		}
-		mv.change(cluster.ChangeConfig{Remove: []uint64{r.ID}}, fmt.Sprintf("the volume of %s will be replaced, and %s can go on without it", mv.p.seatOf(r.Node), mv.p.seatOf(other.Node)))
+		mv.change(cluster.ChangeConfig{Remove: []uint64{r.ID}}, fmt.Sprintf("the volume of %s will be replaced, and %s can "+
+			"continue without it", mv.p.seatOf(r.Node), mv.p.seatOf(other.Node)))
 		return true
 	}
 	return false

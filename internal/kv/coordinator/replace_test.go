@@ -73,7 +73,7 @@ func TestAVolumeStaysWhileItsCopiesAreNeeded(t *testing.T) {
 	}{
 		"another node is away": {func(_ *testing.T, in *coordinator.Input) {
 			in.Observation["n2"] = coordinator.Answer{At: in.Now}
-		}, "n2 does not answer"},
+		}, "n2 is not responding"},
 		"another node stops": {func(_ *testing.T, in *coordinator.Input) { in.Observation["n2"].Status.Draining = true }, "n2 is stopping"},
 		"another copy is behind": {func(t *testing.T, in *coordinator.Input) {
 			_, l := leader(t, in, 0)
@@ -84,7 +84,7 @@ func TestAVolumeStaysWhileItsCopiesAreNeeded(t *testing.T) {
 					progress(l, l.Config.Voters[i].ID).Match = 1
 				}
 			}
-		}, "is not whole"},
+		}, "is not in sync"},
 		"a partition has no leader": {func(t *testing.T, in *coordinator.Input) {
 			_, l := leader(t, in, 0)
 			l.Progress = nil

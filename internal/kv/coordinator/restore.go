@@ -60,7 +60,7 @@ func (p *planner) canRestore(m *cluster.Map) bool {
 }
 
 func (p *planner) blockOldBuild(n *node) {
-	p.block(ReasonBuildTooOld, "%s runs kvnode %s, which cannot restore backups: run a newer one there", n.seat.Name, n.status.Version)
+	p.block(ReasonBuildTooOld, "%s runs kvnode %s, which cannot restore backups: upgrade it", n.seat.Name, n.status.Version)
 }
 
 // restoredBytes is about what a copy of everything takes: beside keys and values, each key has
@@ -79,9 +79,10 @@ func enough(m *cluster.Map, like *cluster.NodeStatus) string {
 	partitions := uint64(m.Partitions)
 	copies := room * partitions / restoredBytes(m.Restore) // that one can take
 	if copies == 0 {
-		return "give the nodes more room"
+		return "give the nodes more capacity"
 	}
-	return fmt.Sprintf("ask for %d such nodes, or give these more room", (partitions*uint64(m.ReplicationFactor)+copies-1)/copies)
+	return fmt.Sprintf("use %d nodes of this size, or give the nodes more capacity",
+		(partitions*uint64(m.ReplicationFactor)+copies-1)/copies)
 }
 
 // isLoading tells whether a node is at work on the restore of the first map.
@@ -106,10 +107,11 @@ func (p *planner) reportRestore(waiting []string) {
 		}
 	}
 	if len(silent) > 0 {
-		p.block(ReasonWaitingForNodes, "the first map is being handed out; waiting for %s", list(silent))
+		p.block(ReasonWaitingForNodes, "distributing the initial cluster map; waiting for %s", list(silent))
 	}
 	if total > 0 {
-		p.block(ReasonRestoring, "backup %s is being restored: %d %%; the nodes serve when all of it is there", p.m.Restore.Backup, min(99, 100*done/total))
+		p.block(ReasonRestoring, "restoring backup %s: %d%% done; the nodes accept requests once the restore is complete",
+			p.m.Restore.Backup, min(99, 100*done/total))
 	}
 }
 
@@ -123,7 +125,8 @@ func (p *planner) isRestored() bool {
 		}
 		for _, c := range n.status.Restore.Copies {
 			if copies[c.Partition]++; copies[c.Partition] > 1 && hash[c.Partition] != c.Hash {
-				p.block(ReasonCopiesDiffer, "the copy of partition %d that %s has restored is another one than elsewhere, so nothing is served: delete the cluster and make it anew; the backup is as it was", c.Partition, n.seat.Name)
+				p.block(ReasonCopiesDiffer, "the replica of partition %d restored on %s differs from the other replicas, so the cluster "+
+					"will not serve requests: delete and recreate the cluster; the backup is unchanged", c.Partition, n.seat.Name)
 				return false
 			}
 			hash[c.Partition] = c.Hash
@@ -131,7 +134,8 @@ func (p *planner) isRestored() bool {
 	}
 	for partition, initial := range p.m.Initial {
 		if copies[uint32(partition)] <= len(initial)/2 {
-			p.block(ReasonDataLost, "a volume was lost before backup %s was restored, and too few copies of partition %d are left: delete the cluster and make it anew; the backup is as it was", p.m.Restore.Backup, partition)
+			p.block(ReasonDataLost, "a volume was lost while restoring backup %s, and too few replicas of partition %d remain: delete "+
+				"and recreate the cluster; the backup is unchanged", p.m.Restore.Backup, partition)
 			return false
 		}
 	}
@@ -144,7 +148,7 @@ func (p *planner) finishRestore(next *cluster.Map) {
 		return
 	}
 	next.Restore.Finished = true
-	p.event("RestoreFinished", "all nodes have all of backup %s, and serve", next.Restore.Backup)
+	p.event("RestoreFinished", "all nodes have restored backup %s and accept requests", next.Restore.Backup)
 }
 
 func isFinished(m *cluster.Map) bool { return m.Restore == nil || m.Restore.Finished }

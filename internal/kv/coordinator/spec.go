@@ -98,17 +98,17 @@ func (s Spec) Validate() error {
 	case s.Partitions < 0 || s.Partitions > ring.Slots || s.Partitions&(s.Partitions-1) != 0:
 		return fmt.Errorf("the number of partitions is %d; it must be a power of two from 1 to %d", s.Partitions, ring.Slots)
 	case !s.Databases.IsKnown():
-		return fmt.Errorf("databases cannot be %q: this build does not know that", s.Databases)
+		return fmt.Errorf("database layout %q is not supported by this version", s.Databases)
 	case s.VirtualNodes < 1:
 		return fmt.Errorf("the number of virtual nodes is %d; it must be at least 1", s.VirtualNodes)
 	}
 	seen := map[string]bool{}
 	for _, seat := range s.Seats {
 		if seat.Name == "" {
-			return fmt.Errorf("a seat has no name")
+			return fmt.Errorf("a node has no name")
 		}
 		if seen[seat.Name] {
-			return fmt.Errorf("seat %s is named twice", seat.Name)
+			return fmt.Errorf("node %s is listed twice", seat.Name)
 		}
 		seen[seat.Name] = true
 	}

@@ -95,7 +95,7 @@ func (p *planner) followSplits(next *cluster.Map) {
 	}
 	p.SplitFor = reasons
 	for _, why := range reasons {
-		p.event("PartitionSplit", "half of %s goes into %s: %s", partitions(from[why]), partitions(into[why]), why)
+		p.event("PartitionSplit", "splitting half of %s into %s: %s", partitions(from[why]), partitions(into[why]), why)
 	}
 }
 
@@ -111,9 +111,9 @@ func partitions(numbers []uint32) string {
 func (p *planner) splitsRest(m *cluster.Map) string {
 	switch {
 	case !p.knowsSplits(m):
-		return "not every node runs a build that can split partitions"
+		return "some nodes run a version that cannot split partitions"
 	case p.spec.Paused:
-		return "moves are paused"
+		return "rebalancing is paused"
 	}
 	return ""
 }
@@ -121,7 +121,7 @@ func (p *planner) splitsRest(m *cluster.Map) string {
 // splitsWait returns what no further split is named for at the moment; empty if there is nothing.
 func (p *planner) splitsWait() string {
 	if slices.ContainsFunc(p.groups, func(g *group) bool { return g.leader == nil }) {
-		return "not every partition has a leader"
+		return "some partitions have no leader"
 	}
 	return p.absent()
 }
@@ -136,9 +136,9 @@ func (p *planner) absent() string {
 		switch n := p.nodes[member.ID]; {
 		case member.State == cluster.MemberLost:
 		case n == nil:
-			return member.Name + " does not answer"
+			return member.Name + " is not responding"
 		case n.status.Draining:
-			return member.Name + " is being drained"
+			return member.Name + " is draining"
 		}
 	}
 	return ""
@@ -150,7 +150,7 @@ func (p *planner) splitWishes() (wishes []splitWish) {
 	even, shared := EvenPartitions(len(p.active), p.spec.ReplicationFactor), sharedPartitions(len(p.active))
 	why := fmt.Sprintf("%d nodes need %d partitions for an even load", len(p.active), even)
 	if asked := max(p.spec.Partitions, p.spec.MinPartitions); asked > even {
-		even, why = asked, fmt.Sprintf("at least %d partitions are asked for", asked)
+		even, why = asked, fmt.Sprintf("at least %d partitions are requested", asked)
 	}
 	load := p.load()
 	for _, g := range p.groups {
@@ -159,11 +159,11 @@ func (p *planner) splitWishes() (wishes []splitWish) {
 		case g.slots.Len() > ring.Slots/even:
 			wishes = append(wishes, splitWish{g, why})
 		case g.bytes() > p.limits.LargePartition && p.canPart(g):
-			wishes = append(wishes, splitWish{g, fmt.Sprintf("they have more than %s of data", formatBytes(p.limits.LargePartition))})
+			wishes = append(wishes, splitWish{g, fmt.Sprintf("they hold more than %s of data", formatBytes(p.limits.LargePartition))})
 		case g.slots.Len() > ring.Slots/shared && load.isBusy(g):
-			wishes = append(wishes, splitWish{g, fmt.Sprintf("their keys are used more than %d times a second", busyLeader)})
+			wishes = append(wishes, splitWish{g, fmt.Sprintf("their keys are accessed more than %d times per second", busyLeader)})
 		case load.isHot(g):
-			wishes = append(wishes, splitWish{g, fmt.Sprintf("their keys are used more than %d times as much as those of the average partition", hotTimes)})
+			wishes = append(wishes, splitWish{g, fmt.Sprintf("their load is more than %d times the average", hotTimes)})
 		}
 	}
 	slices.SortStableFunc(wishes, func(a, b splitWish) int {
@@ -219,16 +219,16 @@ func (p *planner) planSplits() {
 		switch {
 		case g.hasBegun(): // it is about to have a leader
 		case absent != "":
-			p.note("partition %d is split later: %s", g.parent.partition, absent)
+			p.note("the split of partition %d is delayed: %s", g.parent.partition, absent)
 			continue
 		case !g.parent.isStill():
-			p.note("partition %d is split when all its copies are in order, and none moves", g.parent.partition)
+			p.note("partition %d will be split when all its replicas are healthy and none is moving", g.parent.partition)
 			continue
 		case !behind:
 			p.partitionStep(g.parent.partition, Step{
 				Seat:  g.parent.leader.node.seat.Name,
 				Split: &cluster.SplitPartition{ClusterID: p.m.ClusterID, Partition: g.parent.partition, Into: g.partition, Splits: g.order},
-				Note:  fmt.Sprintf("slots %d to %d become a partition of their own", g.slots.First, g.slots.End-1),
+				Note:  fmt.Sprintf("slots %d to %d become a new partition", g.slots.First, g.slots.End-1),
 			})
 		}
 		p.splitting = true
@@ -238,16 +238,16 @@ func (p *planner) planSplits() {
 	if p.Remaining.Splits == 0 && len(wishes) == 0 || !p.knowsSplits(p.m) {
 		return
 	}
-	sentence := fmt.Sprintf("%d of %d partitions are to be split", max(p.Remaining.Splits, len(wishes)), len(p.groups))
+	sentence := fmt.Sprintf("%d of %d partitions need to be split", max(p.Remaining.Splits, len(wishes)), len(p.groups))
 	if len(wishes) > 0 {
 		sentence += ": " + wishes[0].why
 	}
 	if reason := p.splitsRest(p.m); reason != "" {
-		p.note("%s; they wait, since %s", sentence, reason)
+		p.note("%s; delayed because %s", sentence, reason)
 		return
 	}
 	if reason := p.splitsWait(); reason != "" {
-		sentence += "; they wait, since " + reason
+		sentence += "; delayed because " + reason
 	}
 	p.Remaining.Splits, p.Remaining.Splitting = max(p.Remaining.Splits, len(wishes)), sentence
 	p.note("%s", sentence)

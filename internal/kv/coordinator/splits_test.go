@@ -34,7 +34,7 @@ func TestStoryGrowsFromThreeToNine(t *testing.T) {
 	s.told()
 	s.chapter("some calm time later")
 	s.calm()
-	s.lines = slices.DeleteFunc(s.lines, func(line string) bool { return strings.Contains(line, "take map revision") })
+	s.lines = slices.DeleteFunc(s.lines, func(line string) bool { return strings.Contains(line, "apply map revision") })
 }
 
 func TestPartitionsAreSplitWhoeverDies(t *testing.T) {
@@ -154,7 +154,7 @@ func TestPartitionsAreSplitForTheirLoadUnlessItIsThatOfAKey(t *testing.T) {
 
 	use(5*inPartition, inPartition, 100_000)
 	r := w.pass()
-	require.Contains(t, r.Progress.Splitting+strings.Join(r.Notes, "\n"), "their keys are used more than 3 times as much as those of the average partition")
+	require.Contains(t, r.Progress.Splitting+strings.Join(r.Notes, "\n"), "their load is more than 3 times the average")
 	w.settle(100)
 	require.Equal(t, 16+7, w.last.Health.Partitions, "it is in eight parts")
 }
@@ -197,7 +197,7 @@ func TestNoPartitionIsSplitBeforeAllIsReadyForIt(t *testing.T) {
 	w.c.SetBuild("n2", canSplit, 0)
 	w.spec.Paused = true
 	w.co.SetSpec(w.spec)
-	stays("8 of 8 partitions are to be split: 3 nodes need 16 partitions for an even load; they wait, since moves are paused")
+	stays("8 of 8 partitions need to be split: 3 nodes need 16 partitions for an even load; delayed because rebalancing is paused")
 	w.spec.Paused = false
 	w.co.SetSpec(w.spec)
 	w.settle(100)

@@ -45,14 +45,14 @@ func (s Step) Do(ctx context.Context, node cluster.Admin) error {
 	case s.Split != nil:
 		return node.SplitPartition(ctx, *s.Split)
 	}
-	return fmt.Errorf("an empty step: %w", cluster.ErrInvalid)
+	return fmt.Errorf("empty step: %w", cluster.ErrInvalid)
 }
 
 // String names the step without the reason: "demo-0: partition 3: promote 4, remove 1".
 func (s Step) String() string {
 	switch {
 	case s.Map != nil:
-		return fmt.Sprintf("%s: take map revision %d, epoch %d", s.Seat, s.Map.Revision, s.Map.Epoch)
+		return fmt.Sprintf("%s: apply map revision %d, epoch %d", s.Seat, s.Map.Revision, s.Map.Epoch)
 	case s.Create != nil:
 		return fmt.Sprintf("%s: partition %d: create replica %d", s.Seat, s.Create.Partition, s.Create.ID)
 	case s.Change != nil:
@@ -68,13 +68,13 @@ func (s Step) String() string {
 		}
 		return fmt.Sprintf("%s: partition %d: %s", s.Seat, s.Change.Partition, strings.Join(parts, ", "))
 	case s.Leader != nil:
-		return fmt.Sprintf("%s: partition %d: hand leadership to %d", s.Seat, s.Leader.Partition, s.Leader.To)
+		return fmt.Sprintf("%s: partition %d: transfer leadership to %d", s.Seat, s.Leader.Partition, s.Leader.To)
 	case s.Remove != nil:
 		return fmt.Sprintf("%s: partition %d: delete replica %d", s.Seat, s.Remove.Partition, s.Remove.ID)
 	case s.Sole != nil:
-		return fmt.Sprintf("%s: partition %d: go on alone as %d", s.Seat, s.Sole.Partition, s.Sole.ID)
+		return fmt.Sprintf("%s: partition %d: make %d the only voter", s.Seat, s.Sole.Partition, s.Sole.ID)
 	case s.Split != nil:
-		return fmt.Sprintf("%s: partition %d: give half of its slots to partition %d", s.Seat, s.Split.Partition, s.Split.Into)
+		return fmt.Sprintf("%s: partition %d: split half of its slots into partition %d", s.Seat, s.Split.Partition, s.Split.Into)
 	}
 	return s.Seat + ": nothing"
 }

@@ -24,13 +24,14 @@ func (p *planner) reportLeaderless() {
 		}
 	}
 	if len(dataLost) > 0 {
-		p.block(ReasonDataLost, "every copy of partitions %s is lost or damaged: bring back one of the volumes", list(dataLost))
+		p.block(ReasonDataLost, "every replica of partitions %s is lost or damaged: reattach one of the volumes", list(dataLost))
 	}
 	if len(quorumLost) > 0 {
-		p.block(ReasonQuorumLost, "a majority of the copies of partitions %s is lost or damaged: bring back one of the volumes, or see failover.onQuorumLoss", list(quorumLost))
+		p.block(ReasonQuorumLost, "a majority of the replicas of partitions %s are lost or damaged: reattach one of the volumes, or see "+
+			"failover.onQuorumLoss", list(quorumLost))
 	}
 	if len(waiting) > 0 {
-		p.block(ReasonUnavailable, "partitions %s have no leader that a majority follows at the moment", list(waiting))
+		p.block(ReasonUnavailable, "partitions %s currently have no leader with a quorum", list(waiting))
 	}
 }
 
@@ -86,13 +87,13 @@ func (p *planner) planSurvivors() {
 		for _, r := range g.reports {
 			proof := p.survivorProof(g, r)
 			if failed := firstFailed(proof); failed != nil {
-				p.note("partition %d: %s does not go on alone: %s", g.partition, r.node.seat.Name, failed.Message)
+				p.note("partition %d: %s cannot continue as the only voter: %s", g.partition, r.node.seat.Name, failed.Message)
 				continue
 			}
 			p.partitionStep(g.partition, Step{
 				Seat:  r.node.seat.Name,
 				Sole:  &cluster.SoleVoter{ClusterID: p.m.ClusterID, Partition: g.partition, ID: r.ID, ExpectedIndex: r.Config.Index},
-				Note:  fmt.Sprintf("%s has every acknowledged write and goes on alone", r.node.seat.Name),
+				Note:  fmt.Sprintf("%s has every acknowledged write and continues as the only voter", r.node.seat.Name),
 				Proof: proof,
 			})
 			break
@@ -125,12 +126,12 @@ func (p *planner) survivorProof(g *group, r report) []Check {
 		}
 	}
 	return []Check{
-		{"Running", r.State == cluster.ReplicaRunning, fmt.Sprintf("the copy on %s is %s", r.node.seat.Name, r.State)},
+		{"Running", r.State == cluster.ReplicaRunning, fmt.Sprintf("the replica on %s is %s", r.node.seat.Name, r.State)},
 		{"VoterOfTwo", len(c.Voters) == 2 && findReplica(c.Voters, r.ID) != nil, "it is one of two voters"},
-		{"NotJoint", !c.Joint(), "no change of membership is under way"},
-		{"CurrentMap", p.current(r.node), fmt.Sprintf("%s has the map of epoch %d", r.node.seat.Name, p.m.Epoch)},
+		{"NotJoint", !c.Joint(), "no membership change is in progress"},
+		{"CurrentMap", p.current(r.node), fmt.Sprintf("%s has the cluster map of epoch %d", r.node.seat.Name, p.m.Epoch)},
 		{"OtherIsGone", gone, fmt.Sprintf("%s %s", otherSeat, away)},
-		{"EverybodyAnswers", silent == "", fmt.Sprintf("all other members must answer, to show that nobody has a later configuration (%s)", silent)},
+		{"EverybodyAnswers", silent == "", fmt.Sprintf("all other members must respond, to rule out a later configuration (%s)", silent)},
 		{"NobodyKnowsBetter", newer == "", fmt.Sprintf("no other member may hold the partition in a later configuration (%s)", newer)},
 	}
 }
@@ -139,16 +140,17 @@ func (p *planner) survivorProof(g *group, r report) []Check {
 // to be broken.
 func (p *planner) gone(g *group, other cluster.Replica) (string, bool) {
 	if broken := g.broken(other); broken != "" {
-		return "has lost its copy: " + broken, true
+		return "has lost its replica: " + broken, true
 	}
 	member := p.member[other.Node]
 	if member == nil || p.nodes[other.Node] != nil {
-		return "answers", false
+		return "is responding", false
 	}
 	answer, asked := p.in.Observation[member.Name]
 	if !asked || answer.AwaySince.IsZero() {
-		return "was not asked", false
+		return "was not queried", false
 	}
 	away := p.in.Now.Sub(answer.AwaySince)
-	return fmt.Sprintf("has been away for %s; %s are asked for", away.Round(1e9), p.spec.QuorumLossAfter), away >= p.spec.QuorumLossAfter
+	return fmt.Sprintf("has been unreachable for %s; the threshold is %s",
+		away.Round(1e9), p.spec.QuorumLossAfter), away >= p.spec.QuorumLossAfter
 }

@@ -133,7 +133,7 @@ func TestWithoutThePolicyALostMajorityWaits(t *testing.T) {
 	}
 	require.Contains(t, w.last.Blocked, coordinator.Blocked{
 		Reason:  coordinator.ReasonQuorumLost,
-		Message: "a majority of the copies of partitions 0, 1, 2, 3 is lost or damaged: bring back one of the volumes, or see failover.onQuorumLoss",
+		Message: "a majority of the replicas of partitions 0, 1, 2, 3 are lost or damaged: reattach one of the volumes, or see failover.onQuorumLoss",
 	})
 	require.Empty(t, w.c.Lost(), "what is left stays")
 }

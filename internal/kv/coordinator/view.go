@@ -97,7 +97,7 @@ func (v *view) believe() {
 		}
 		id := answer.Status.Node
 		if other, twice := seatOf[id]; twice {
-			message := fmt.Sprintf("%s and %s both answer as node %s", other, seat.Name, id.Short())
+			message := fmt.Sprintf("%s and %s both respond as node %s", other, seat.Name, id.Short())
 			v.doubts[seat.Name], v.doubts[other] = doubt{ReasonNodeUnknown, message}, doubt{ReasonNodeUnknown, message}
 			delete(v.nodes, id)
 			delete(v.bySeat, other)
@@ -116,33 +116,36 @@ func (v *view) doubtful(seat Seat, a Answer, asked bool) *doubt {
 	}
 	switch {
 	case !asked:
-		return unknown("was not asked")
+		return unknown("was not queried")
 	case a.Err != nil:
-		return unknown("does not answer: %v", a.Err)
+		return unknown("is not responding: %v", a.Err)
 	case a.Status == nil:
-		return unknown("does not answer")
+		return unknown("is not responding")
 	case v.in.Now.Sub(a.At) > v.limits.FreshFor:
-		return unknown("answered %s ago, which is too long ago to count", v.in.Now.Sub(a.At).Round(1e8))
+		return unknown("last responded %s ago, which is too long ago to count", v.in.Now.Sub(a.At).Round(1e8))
 	case a.At.After(v.in.Now):
-		return unknown("answered in the future")
+		return unknown("has a status with a timestamp in the future")
 	case a.Status.Node == "":
-		return unknown("answers without a node ID")
+		return unknown("responds without a node ID")
 	case a.Status.Name != "" && a.Status.Name != seat.Name:
-		return unknown("is answered by %s: the address leads elsewhere", a.Status.Name)
+		return unknown("responds as %s: its address points to a different node", a.Status.Name)
 	case a.Status.ClusterID == "" && (len(a.Status.Replicas) > 0 || a.Status.Revision > 0):
-		return unknown("says that it belongs to no cluster, and yet has a map or replicas")
+		return unknown("reports no cluster membership, but has a cluster map or replicas")
 	case v.m == nil && a.Status.ClusterID != "":
-		return &doubt{ReasonForeignData, fmt.Sprintf("%s belongs to cluster %s already, of which there is no record: restore the coordinator's record, or give the node an empty volume", seat.Name, a.Status.ClusterID)}
+		return &doubt{ReasonForeignData, fmt.Sprintf("%s already belongs to cluster %s, for which the coordinator has no record: restore "+
+			"the coordinator's record, or give the node an empty volume", seat.Name, a.Status.ClusterID)}
 	case v.m != nil && a.Status.ClusterID != "" && a.Status.ClusterID != v.m.ClusterID:
-		return &doubt{ReasonForeignData, fmt.Sprintf("%s belongs to cluster %s and not to %s: give the node an empty volume", seat.Name, a.Status.ClusterID, v.m.ClusterID)}
+		return &doubt{ReasonForeignData, fmt.Sprintf("%s belongs to cluster %s, not to %s: give the node an empty volume",
+			seat.Name, a.Status.ClusterID, v.m.ClusterID)}
 	case v.m != nil && (a.Status.Revision > v.m.Revision || a.Status.Epoch > v.m.Epoch):
-		return &doubt{ReasonStaleRecord, fmt.Sprintf("%s has map revision %d, the coordinator's record only %d: the record is out of date, nothing is changed", seat.Name, a.Status.Revision, v.m.Revision)}
+		return &doubt{ReasonStaleRecord, fmt.Sprintf("%s has map revision %d, but the coordinator's record has only %d: the record is "+
+			"out of date, so no changes are made", seat.Name, a.Status.Revision, v.m.Revision)}
 	}
 	seen := map[uint32]bool{}
 	for _, r := range a.Status.Replicas {
 		// A node whose log has lost which copy it had of a partition refuses it as copy 0.
 		if r.ID == 0 && r.State != cluster.ReplicaRefused || seen[r.Partition] || v.m != nil && int(r.Partition) >= v.m.Count() {
-			return unknown("reports replicas that cannot be (partition %d, replica %d)", r.Partition, r.ID)
+			return unknown("reports an invalid replica (partition %d, replica %d)", r.Partition, r.ID)
 		}
 		seen[r.Partition] = true
 	}

@@ -19,14 +19,15 @@ type wish struct {
 // followWish grants what the spec asks of the map, or says why not.
 func (p *planner) followWish(next *cluster.Map) {
 	if p.spec.Partitions > p.m.Partitions && !p.knowsSplits(p.m) {
-		p.block(ReasonPartitionsFixed, "the cluster has %d partitions and cannot have %d before all of its nodes run a newer kvnode", p.m.Partitions, p.spec.Partitions)
+		p.block(ReasonPartitionsFixed, "the cluster has %d partitions and cannot have %d until all of its nodes run a newer kvnode",
+			p.m.Partitions, p.spec.Partitions)
 	}
 	if settings := p.settings(); next.Settings != settings {
 		next.Settings = settings
-		p.event("SettingsChanged", "new settings are handed out")
+		p.event("SettingsChanged", "distributing new settings")
 	}
 	if next.VirtualNodes != p.spec.VirtualNodes {
-		p.event("SettingsChanged", "virtual nodes: %d, were %d", p.spec.VirtualNodes, next.VirtualNodes)
+		p.event("SettingsChanged", "virtual nodes changed to %d from %d", p.spec.VirtualNodes, next.VirtualNodes)
 		next.VirtualNodes = p.spec.VirtualNodes
 	}
 	w := p.wish(next)
@@ -37,11 +38,11 @@ func (p *planner) followWish(next *cluster.Map) {
 	for i := range next.Members {
 		if member := &next.Members[i]; w.leaving[member.ID] {
 			member.State = cluster.MemberLeaving
-			p.event("MemberLeaving", "%s leaves: its copies move to the other nodes", member.Name)
+			p.event("MemberLeaving", "%s is leaving: its replicas move to the other nodes", member.Name)
 		}
 	}
 	if next.ReplicationFactor != w.replicationFactor {
-		p.event("ReplicationFactorChanged", "replication factor: %d, was %d", w.replicationFactor, next.ReplicationFactor)
+		p.event("ReplicationFactorChanged", "replication factor changed to %d from %d", w.replicationFactor, next.ReplicationFactor)
 		next.ReplicationFactor = w.replicationFactor
 	}
 }
@@ -54,7 +55,7 @@ func (p *planner) wish(next *cluster.Map) wish {
 		member := &next.Members[i]
 		if p.seats[member.Name].Wanted && member.State == cluster.MemberLeaving {
 			member.State = cluster.MemberActive
-			p.event("MemberBack", "%s is wanted again and stays", member.Name)
+			p.event("MemberBack", "%s is no longer leaving", member.Name)
 		}
 		switch {
 		case member.State != cluster.MemberActive:
@@ -73,11 +74,12 @@ func (p *planner) refuse(next *cluster.Map, w wish) *Blocked {
 	switch {
 	case wanted < w.replicationFactor:
 		return &Blocked{ReasonTooFewNodes, fmt.Sprintf(
-			"%d nodes are wanted, fewer than the replication factor %d: ask for at least %d nodes or for fewer copies; until then nothing is changed (replication factor %d, %d nodes)",
+			"%d nodes are requested, fewer than the replication factor %d: request at least %d nodes or lower the replication factor; "+
+				"until then the cluster is unchanged (replication factor %d, %d nodes)",
 			wanted, w.replicationFactor, w.replicationFactor, next.ReplicationFactor, len(w.staying)+len(w.leaving))}
 	case len(w.staying) < w.replicationFactor:
 		return &Blocked{ReasonWaitingForNodes, fmt.Sprintf(
-			"%d of the %d wanted nodes are members, and %d copies need as many: waiting for the others",
+			"%d of the %d requested nodes have joined, and replication factor %d needs more: waiting for the others",
 			len(w.staying), wanted, w.replicationFactor)}
 	case len(w.leaving) > 0 || w.replicationFactor > next.ReplicationFactor:
 		return p.lacksRoom(w, next)
@@ -108,10 +110,12 @@ func (p *planner) lacksRoom(w wish, next *cluster.Map) *Blocked {
 		}
 		n := p.nodes[member.ID]
 		if n == nil {
-			return &Blocked{ReasonNodeUnknown, fmt.Sprintf("%s would take %s of data and does not say whether it has room; waiting for its answer", member.Name, formatBytes(bytes))}
+			return &Blocked{ReasonNodeUnknown, fmt.Sprintf("%s would receive %s of data but has not reported its free capacity; waiting "+
+				"for it to respond", member.Name, formatBytes(bytes))}
 		}
 		if problem := roomFor(n.status, bytes); problem != "" {
-			return &Blocked{ReasonNotEnoughRoom, fmt.Sprintf("%s would take %s of data: %s; keep more nodes, fewer copies, or give the nodes more room", member.Name, formatBytes(bytes), problem)}
+			return &Blocked{ReasonNotEnoughRoom, fmt.Sprintf("%s would receive %s of data: %s; keep more nodes, lower the replication "+
+				"factor, or give the nodes more capacity", member.Name, formatBytes(bytes), problem)}
 		}
 	}
 	return nil
@@ -125,7 +129,7 @@ func roomFor(s *cluster.NodeStatus, bytes uint64) string {
 		return fmt.Sprintf("its disk has %s free and %s are needed", formatBytes(s.DiskFree), formatBytes(disk))
 	}
 	if limit := s.MemoryLimit / 10 * 9; s.MemoryLimit > 0 && s.MemoryUsed+bytes > limit {
-		return fmt.Sprintf("it holds %s in memory and may hold %s", formatBytes(s.MemoryUsed), formatBytes(limit))
+		return fmt.Sprintf("it holds %s in memory and its limit is %s", formatBytes(s.MemoryUsed), formatBytes(limit))
 	}
 	return ""
 }

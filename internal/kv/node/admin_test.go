@@ -54,7 +54,7 @@ func TestTheLargestReplicaIDIsRefused(t *testing.T) {
 	id := s.node.clusterID()
 	err := s.node.CreateReplica(t.Context(), cluster.CreateReplica{ClusterID: id, Partition: 0, ID: math.MaxUint64})
 	require.ErrorIs(t, err, cluster.ErrInvalid)
-	require.ErrorContains(t, err, "replica ID 18446744073709551615 of 1 to 18446744073709551613")
+	require.ErrorContains(t, err, "replica ID 18446744073709551615 (1 to 18446744073709551613) is out of range")
 	require.Eventually(t, func() bool { // right after an election all changes are refused
 		config := s.node.replica(0).Status().Config
 		err = s.node.ChangeConfig(t.Context(), cluster.ChangeConfig{

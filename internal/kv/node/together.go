@@ -191,7 +191,7 @@ func (t *together) lacks() bool {
 		return false
 	}
 	if t.isLate() {
-		t.refuse(command.ClusterDown + " the script needs too many keys that it does not name: it was not executed")
+		t.refuse(command.ClusterDown + " the script accesses too many undeclared keys: it was not executed")
 	} else {
 		t.bring()
 	}
@@ -377,7 +377,7 @@ func (t *together) finish() {
 			}
 		}
 		if t.lost {
-			t.refuse(command.UnknownResult + " the command was executed, but a partition could not tell its answer in time")
+			t.refuse(command.UnknownResult + " the command was executed, but a partition did not return its reply in time")
 		} else {
 			t.succeed()
 		}

@@ -164,7 +164,7 @@ func TestTheNextSplitWaitsForWhatTheLastOneLeft(t *testing.T) {
 	s.sync()
 	again := &cluster.SplitPartition{Into: 2, Splits: 1}
 	require.ErrorIs(t, s.r.Split(again), cluster.ErrConflict)
-	require.ErrorContains(t, s.r.Split(again), "still being removed")
+	require.ErrorContains(t, s.r.Split(again), "still removing the keys")
 	for s.r.Reclaim() {
 	}
 	require.NoError(t, s.r.Split(again))

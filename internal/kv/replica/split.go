@@ -67,19 +67,19 @@ func (r *Replica) Split(req *cluster.SplitPartition) error {
 	case !r.leading || !r.running() || r.HandingOver():
 		return fmt.Errorf("partition %d: %w", r.partition, cluster.ErrNotLeader)
 	case r.appliedTerm != r.raftTerm:
-		return fmt.Errorf("partition %d: the leader has just been elected: %w", r.partition, cluster.ErrConflict)
+		return fmt.Errorf("partition %d: the leader was just elected: %w", r.partition, cluster.ErrConflict)
 	case req.Splits < r.shape.Splits, req.Into <= r.shape.Last:
 		return nil
 	case req.Splits > r.shape.Splits:
 		return fmt.Errorf("partition %d was split %d times, not %d: %w", r.partition, r.shape.Splits, req.Splits, cluster.ErrConflict)
 	case r.shape.Slots.Len() < 2:
-		return fmt.Errorf("partition %d has a single slot, which cannot be divided: %w", r.partition, cluster.ErrInvalid)
+		return fmt.Errorf("partition %d has only one slot and cannot be split: %w", r.partition, cluster.ErrInvalid)
 	case !r.isSettled():
-		return fmt.Errorf("partition %d: its members change: %w", r.partition, cluster.ErrConflict)
+		return fmt.Errorf("partition %d: a membership change is in progress: %w", r.partition, cluster.ErrConflict)
 	case r.isHeld():
-		return fmt.Errorf("partition %d: its writes are held: %w", r.partition, cluster.ErrConflict)
+		return fmt.Errorf("partition %d: writes are paused: %w", r.partition, cluster.ErrConflict)
 	case !r.hasPruned():
-		return fmt.Errorf("partition %d: keys that went to another one are still being removed: %w", r.partition, cluster.ErrConflict)
+		return fmt.Errorf("partition %d: still removing the keys that moved in the previous split: %w", r.partition, cluster.ErrConflict)
 	}
 	r.held = &hold{name: "split", until: r.clock.Monotonic() + splitPatience.Nanoseconds(), split: &splitting{into: req.Into}}
 	return nil
@@ -119,7 +119,7 @@ func (r *Replica) proposeSplit(s *splitting) {
 func (r *Replica) split(s *command.SplitOff, leader, index uint64) {
 	defer r.endSplit()
 	if s.Splits != r.shape.Splits || s.Into <= r.shape.Last || r.config.Joint() || len(r.config.Learners) > 0 || r.shape.Slots.Len() < 2 {
-		r.logger.Warn("the partition is not split, since it has changed", "into", s.Into, "splits", r.shape.Splits)
+		r.logger.Warn("skipped a split because the partition has changed", "into", s.Into, "splits", r.shape.Splits)
 		return
 	}
 	lower, upper := r.shape.Slots.Halves()

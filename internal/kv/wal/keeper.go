@@ -128,7 +128,7 @@ func (k *keeper) syncSealed() {
 	k.mu.Unlock()
 	for _, s := range sealed {
 		if err := s.file.SyncData(); err != nil { // what matters was synced before
-			k.opts.Logger.Error("the note that a segment is continued is not durable", "segment", s.number, "error", err)
+			k.opts.Logger.Error("failed to sync the segment's continuation marker", "segment", s.number, "error", err)
 		}
 	}
 }
@@ -282,7 +282,7 @@ func (k *keeper) makeFile(name string, bytes int64) (vfs.File, error) {
 		// back the first of two renames and not the second leaves one file with two names.
 		if err := k.opts.FS.SyncDir(k.opts.Dir); err != nil {
 			k.spare = name // still
-			return nil, fmt.Errorf("name the next segment's file: %w", err)
+			return nil, fmt.Errorf("rename the next segment file: %w", err)
 		}
 		if f, err := k.opts.FS.OpenReadWrite(name); err == nil {
 			if has, err := f.Size(); err == nil && has == bytes {
@@ -335,7 +335,7 @@ func (k *keeper) dropSpare() bool {
 		return false
 	}
 	if err := k.opts.FS.Remove(k.spare); err != nil {
-		k.opts.Logger.Error("a spare file could not be deleted", "error", err)
+		k.opts.Logger.Error("failed to delete a spare segment file", "error", err)
 	}
 	k.spare = ""
 	return true
@@ -350,7 +350,7 @@ func (k *keeper) removeGarbage() {
 	k.mu.Unlock()
 	for _, f := range files {
 		if err := k.opts.FS.Remove(path.Join(k.opts.SnapshotDir, f)); err != nil {
-			k.opts.Logger.Warn("a superseded snapshot could not be deleted", "file", f, "error", err)
+			k.opts.Logger.Warn("failed to delete a superseded snapshot", "file", f, "error", err)
 		}
 	}
 }
@@ -388,7 +388,7 @@ func (k *keeper) removeSegments() {
 		unread := k.segments.removeOldest()
 		if err := k.retire(s, unread); err != nil {
 			k.stuck = true
-			k.opts.Logger.Error("a segment could not be deleted; no more will be until the node restarts",
+			k.opts.Logger.Error("failed to delete a segment; segment deletion is disabled until the node restarts",
 				"segment", s.number, "error", err)
 		}
 	}

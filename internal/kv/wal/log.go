@@ -135,7 +135,7 @@ func (l *Log) admit(w *Write) (queued, bool) {
 	defer g.mu.Unlock()
 	before := g.edits
 	if !g.admit(w) {
-		l.opts.Logger.Warn("dropped a write for a replica that does not live here",
+		l.opts.Logger.Warn("dropped a write for a replica that is not on this node",
 			"partition", w.Partition, "replica", w.Replica, "living", g.replica, "smallestAllowed", g.tombstone)
 		return queued{}, false
 	}

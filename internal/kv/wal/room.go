@@ -28,7 +28,7 @@ func (l *Log) Appended() int64 { return l.appended.Load() }
 func (l *Log) Space() (Space, error) {
 	u, err := l.opts.FS.Usage(l.opts.Dir)
 	if err != nil {
-		return Space{}, fmt.Errorf("measure the volume: %w", err)
+		return Space{}, fmt.Errorf("get the volume's free space: %w", err)
 	}
 	s := Space{Free: int64(u.Free), Total: int64(u.Total), Segment: l.opts.SegmentBytes, Ballast: l.opts.ReserveBytes}
 	s.Written = l.written.Load()

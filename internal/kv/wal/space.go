@@ -67,7 +67,7 @@ func (k *keeper) checkSpace() {
 	}
 	u, err := k.opts.FS.Usage(k.opts.Dir)
 	if err != nil {
-		k.opts.Logger.Warn("the free space is unknown", "error", err)
+		k.opts.Logger.Warn("failed to get the volume's free space", "error", err)
 		return
 	}
 	k.usage.Store(&u)
@@ -81,7 +81,7 @@ func (k *keeper) checkSpace() {
 	case full && u.Free >= 2*segment+reserve:
 		if k.ballast || k.placeBallast() {
 			k.full.Store(false)
-			k.opts.Logger.Info("the volume has room again", "free", u.Free)
+			k.opts.Logger.Info("the volume has free space again", "free", u.Free)
 		}
 	case !full && !k.ballast && u.Free >= 2*segment+reserve:
 		k.placeBallast()
@@ -93,7 +93,7 @@ func (k *keeper) releaseReserve() {
 	k.dropSpare()
 	if k.ballast && k.opts.ReserveBytes > 0 {
 		if err := k.opts.FS.Remove(path.Join(k.opts.Dir, ballastName)); err != nil {
-			k.opts.Logger.Error("the reserved room could not be given back", "error", err)
+			k.opts.Logger.Error("failed to release reserved disk space", "error", err)
 		}
 	}
 	k.ballast = false
@@ -103,7 +103,7 @@ func (k *keeper) releaseReserve() {
 func (k *keeper) outOfSpace() {
 	k.releaseReserve()
 	if !k.full.Swap(true) {
-		k.opts.Logger.Error("the volume is full: writes are refused until there is room", "directory", k.opts.Dir)
+		k.opts.Logger.Error("the volume is full: rejecting writes until space is freed", "directory", k.opts.Dir)
 	}
 }
 
@@ -123,7 +123,7 @@ func (k *keeper) placeBallast() bool {
 		_ = f.Close() // it holds nothing
 	}
 	if err != nil {
-		k.opts.Logger.Warn("no room could be reserved", "error", err)
+		k.opts.Logger.Warn("failed to reserve disk space", "error", err)
 		_ = k.opts.FS.Remove(name)
 		return false
 	}

@@ -77,7 +77,7 @@ func (w *writer) ended(err error) {
 	}
 	close(w.stopped)
 	if failed {
-		w.opts.Logger.Error("the log cannot go on", "error", err)
+		w.opts.Logger.Error("the write-ahead log failed", "error", err)
 		w.opts.Fatal(err)
 	}
 }
@@ -153,7 +153,7 @@ func (w *writer) finish() error {
 	// The note says where the log ends. Builds that know no mark would take it for the
 	// remains of a write.
 	if _, err := w.seg.file.WriteAt(make([]byte, len(endMark)), w.end); err != nil {
-		return fmt.Errorf("remove the mark at %s: %w", w.place(w.end), err)
+		return fmt.Errorf("remove the end marker at %s: %w", w.place(w.end), err)
 	}
 	if err := w.seg.file.SyncData(); err != nil {
 		return fmt.Errorf("sync %s: %w", w.place(w.end), err)
@@ -303,7 +303,7 @@ func (w *writer) note() error {
 		return err
 	}
 	if err := w.seg.file.SyncData(); err != nil {
-		return fmt.Errorf("sync the note of segment %d: %w", w.header.segment, err)
+		return fmt.Errorf("sync the continuation marker of segment %d: %w", w.header.segment, err)
 	}
 	w.noted = true
 	return nil
@@ -335,7 +335,7 @@ func writeNote(f vfs.File, h *segmentHeader) error {
 		off = noteOffset2
 	}
 	if _, err := f.WriteAt(h.encode(), off); err != nil {
-		return fmt.Errorf("write the note of segment %d: %w", h.segment, err)
+		return fmt.Errorf("write the continuation marker of segment %d: %w", h.segment, err)
 	}
 	return nil
 }
@@ -383,18 +383,18 @@ func (w *writer) begin(next *preparedFile, h *segmentHeader) error {
 		off int64
 	}{{block, 0}, {append(w.buf, endMark...), recordsStart}} {
 		if _, err := next.file.WriteAt(part.p, part.off); err != nil {
-			return fmt.Errorf("write the beginning of segment %d: %w", h.segment, err)
+			return fmt.Errorf("write the start of segment %d: %w", h.segment, err)
 		}
 	}
 	if err := next.file.SyncData(); err != nil {
-		return fmt.Errorf("sync the beginning of segment %d: %w", h.segment, err)
+		return fmt.Errorf("sync the start of segment %d: %w", h.segment, err)
 	}
 	name := path.Join(w.opts.Dir, segmentName(h.segment))
 	if err := w.opts.FS.Rename(next.name, name); err != nil {
-		return fmt.Errorf("name segment %d: %w", h.segment, err)
+		return fmt.Errorf("rename segment %d: %w", h.segment, err)
 	}
 	if err := w.opts.FS.SyncDir(w.opts.Dir); err != nil {
-		return fmt.Errorf("name segment %d: %w", h.segment, err)
+		return fmt.Errorf("rename segment %d: %w", h.segment, err)
 	}
 	w.end = h.checkpointEnd
 	w.synced, w.next = w.end, w.serial
