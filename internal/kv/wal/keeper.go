@@ -43,7 +43,8 @@ type keeper struct {
 	spare string
 }
 
-// preparedFile is a file that is all zeros, synced, and waits for its name.
+// preparedFile is the next segment: zero-filled and synced, but not yet renamed. Zero-filling doubles the bytes that the
+// disk writes, but lets recovery distinguish a lost write from one that never happened.
 type preparedFile struct {
 	name  string
 	file  vfs.File
