@@ -199,9 +199,15 @@ func (c *Call) finishRead(ctx *Context) {
 		return
 	}
 	if r.skipped > 0 {
-		r.Buf, r.skipped = nil, 0
-		r.uncharge()
+		// A read runs again if its lease ended meanwhile. It keeps the buffer that it has paid for: as garbage, that buffer
+		// would keep a new one from fitting.
+		paid := r.charged > 0 && size <= cap(r.Buf)
+		if r.Buf, r.skipped = r.Buf[:0], 0; !paid {
+			r.Buf = nil
+			r.uncharge()
+		}
 		switch {
+		case paid:
 		case size > r.longest():
 			if a != nil {
 				a.note(ctx.Partition, int64(size), true) // another part may be deferred, and the caller needs the whole size

@@ -1,0 +1,34 @@
+package streams_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/budget"
+	"github.com/ringkv/ringkv/internal/kv/catalog/catalogtest"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+)
+
+// A leader discards the reply and reads again if its lease has ended during the read.
+func TestAReadThatRunsAgainKeepsItsMemory(t *testing.T) {
+	const entries, entryBytes = 10, 1 << 20
+	ctx := catalogtest.NewContext()
+	for range entries {
+		catalogtest.Call(t, "XADD s * f "+strings.Repeat("v", entryBytes)).Run(ctx)
+	}
+	account := command.Account{Window: budget.Unlimited}
+	account.Init(budget.New(1, func() uint64 { return 1 }), budget.Replies)
+	var contexts command.Contexts
+	c := catalogtest.Call(t, "XREAD STREAMS s 0")
+	c.Charge(&account, true)
+	for range 2 {
+		c.Out.Reset()
+		contexts.Read(c, ctx.Store, catalogtest.Now, 0, 1, ring.Spread)
+		_, _, deferred := c.Deferred()
+		require.False(t, deferred)
+		require.Greater(t, len(c.Out.Buf), entries*entryBytes)
+	}
+}
