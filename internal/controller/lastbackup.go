@@ -10,6 +10,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
@@ -71,10 +72,15 @@ func (r *Reconciler) backUpLast(ctx context.Context, s *scope, record *corev1.Co
 	if err := r.Patch(ctx, s.kvc, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
 		return false, client.IgnoreNotFound(fmt.Errorf("note the last backup: %w", err))
 	}
-	if made != nil {
+	switch {
+	case made != nil:
 		r.event(s, corev1.EventTypeNormal, "LastBackupMade", "Delete", "backup %s in %s has everything that was acknowledged before %s",
 			made.Name, s.kvc.Spec.Backup.URL, clockTime(made.Taken))
-	} else {
+	case larger != "":
+		// A terminating namespace accepts no new events, so only the operator's log can report this.
+		ctrl.LoggerFrom(ctx).Info("no final backup was taken: Kubernetes deletes the pods and volume claims together with the namespace",
+			"backups", s.kvc.Spec.Backup.URL)
+	default:
 		r.event(s, corev1.EventTypeWarning, "LastBackupFailed", "Delete",
 			"the volumes stay, since no last backup was made: %s. A KVCluster of this name takes them up again", giveUp)
 	}

@@ -37,8 +37,24 @@ func onlyHere(host string) bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
+// archiveTimeout limits each attempt to archive the log at shutdown.
+const archiveTimeout = 6 * time.Second
+
+// archive uploads the writes that are not in the log archive yet, and reports whether that succeeded.
+func archive(n *node.Node, logger *slog.Logger) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), archiveTimeout)
+	defer cancel()
+	err := n.ArchiveNow(ctx)
+	if err != nil {
+		logger.Warn("the most recent writes were not archived; they remain on the volume", "error", err)
+	}
+	return err == nil
+}
+
 // stopGracefully hands all leaderships over and lets clients finish.
 func stopGracefully(n *node.Node, redis *resp.Server, api *http.Server, logger *slog.Logger, timeout, farewell time.Duration) {
+	// If all nodes are stopping, as when a namespace is deleted, this is the last moment at which every partition has a quorum.
+	archived := archive(n, logger)
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	logger.Info("stopping: leaders leave first")
@@ -51,6 +67,10 @@ func stopGracefully(n *node.Node, redis *resp.Server, api *http.Server, logger *
 	}
 	if err := errors.Join(redis.Shutdown(ctx), api.Shutdown(ctx)); err != nil {
 		logger.Warn("client connections were cut", "error", err)
+	}
+	// No other node will archive the partitions that could not be handed over.
+	if led, _ := n.Led(context.Background()); archived && len(led) > 0 {
+		archive(n, logger)
 	}
 	logger.Info("stopped")
 }

@@ -144,8 +144,11 @@ func (n *Node) TransferLeader(_ context.Context, req cluster.TransferLeader) err
 
 // RemoveReplica implements cluster.Admin. The tombstone is on stable storage
 // before the replica is forgotten.
-func (n *Node) RemoveReplica(_ context.Context, req cluster.RemoveReplica) error {
+func (n *Node) RemoveReplica(ctx context.Context, req cluster.RemoveReplica) error {
 	if err := n.inCluster(req.ClusterID); err != nil {
+		return err
+	}
+	if err := n.awaitArchive(ctx, req.Partition); err != nil {
 		return err
 	}
 	n.mapMu.Lock()

@@ -34,6 +34,9 @@ const (
 // more than that. Whatever goes wrong, it is tried again, and nobody waits for it.
 type archive struct {
 	underWay atomic.Bool
+	failing  atomic.Bool // the last round failed
+	urgent   atomic.Bool // the removal of a replica waits for shipFormer
+	tenures  tenures
 	next     int64  // monotonic, when the next round is due; keepHouse's
 	written  uint64 // bytes of the log at the last round; keepHouse's
 
@@ -68,21 +71,46 @@ func (n *Node) lookAfterArchive(now int64) {
 	}
 	written := n.log.Stats().Bytes
 	// The log has the entries of all replicas, of which a part is led here.
-	if now < a.next && written-a.written < uint64(m.ReplicationFactor)*shipmentBytes {
+	due := now >= a.next || written-a.written >= uint64(m.ReplicationFactor)*shipmentBytes
+	if !due && !a.urgent.Load() || !a.underWay.CompareAndSwap(false, true) {
 		return
 	}
-	a.next, a.written = now+int64(m.Settings.Backups.LogSeconds)*int64(time.Second), written
-	a.underWay.Store(true)
+	if a.urgent.Store(false); due {
+		a.next, a.written = now+int64(m.Settings.Backups.LogSeconds)*int64(time.Second), written
+	}
 	n.background(func() {
 		defer a.underWay.Store(false)
 		ctx, stop := n.context()
 		defer stop()
 		ctx, cancel := context.WithTimeout(ctx, shipTimeout)
 		defer cancel()
-		if err := n.shipLog(ctx, m); !n.isStopping() {
+		round := n.shipLog
+		if !due {
+			round = n.beginRound
+		}
+		if err := round(ctx, m); !n.isStopping() {
 			a.note(n, err)
 		}
 	})
+}
+
+// ArchiveNow archives all writes that this node has acknowledged as a leader so far, if log archiving is enabled.
+func (n *Node) ArchiveNow(ctx context.Context) error {
+	m, _ := n.Cluster()
+	if !archives(m) || n.opts.OpenBackups == nil {
+		return nil
+	}
+	a := &n.archive
+	for !a.underWay.CompareAndSwap(false, true) {
+		select {
+		case <-time.After(n.timing.Tick):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	defer a.underWay.Store(false)
+	a.repeated = false // an idle partition must advance too, or it limits the latest restorable time
+	return n.shipLog(ctx, m)
 }
 
 // note logs what is new about the state of things.
@@ -99,6 +127,7 @@ func (a *archive) note(n *Node, err error) {
 		n.logger.Error("the log is not archived; it is tried again, and kept on the volume until then", "error", complaint)
 	}
 	a.complaint = complaint
+	a.failing.Store(err != nil)
 }
 
 // stands asks all replicas how far they are. applied is the sum: it changes with every write.
@@ -117,13 +146,27 @@ func (n *Node) stands() (all map[uint32]replica.Stand, applied uint64) {
 	return all, applied
 }
 
-// shipLog is a round.
-func (n *Node) shipLog(ctx context.Context, m *cluster.Map) error {
+// beginRound is the part of a round that needs no proof of leadership.
+func (n *Node) beginRound(ctx context.Context, m *cluster.Map) error {
 	a := &n.archive
 	if err := a.open(n, m.Settings.Backups.Place); err != nil {
 		return err
 	}
-	if a.asked == 0 || n.clock.Monotonic()-a.asked >= askPlaceEvery.Nanoseconds() {
+	if a.asked == 0 {
+		if err := a.askPlace(ctx, n, m.ClusterID); err != nil {
+			return err
+		}
+	}
+	return n.shipFormer(ctx, m.ClusterID)
+}
+
+// shipLog is a round.
+func (n *Node) shipLog(ctx context.Context, m *cluster.Map) error {
+	a := &n.archive
+	if err := n.beginRound(ctx, m); err != nil { // first, because the new leader's objects would hide a gap from askPlace
+		return err
+	}
+	if n.clock.Monotonic()-a.asked >= askPlaceEvery.Nanoseconds() {
 		if err := a.askPlace(ctx, n, m.ClusterID); err != nil {
 			return err
 		}

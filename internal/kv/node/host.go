@@ -104,6 +104,7 @@ func (n *Node) leadershipChanged(r *replica.Replica) {
 	}
 	n.learn(v, news, true)
 	if leading {
+		n.archive.tenures.begin(r.Partition())
 		n.transport.SendLeading("", []cluster.Leadership{news})
 	}
 	if n.draining.Load() {
