@@ -100,7 +100,9 @@ func (s *scope) restorePlace() objects.Place {
 	case wish == nil, s.plane != nil && s.plane.ClusterID != "" && s.restoring == nil:
 		return objects.Place{}
 	default:
-		return objects.PlaceOf(&wish.BackupPlace)
+		place := objects.PlaceOf(&wish.BackupPlace)
+		place.Awaited = s.statefulSet == nil || objects.RestoreOf(s.statefulSet).Awaited // not worth restarting existing pods for
+		return place
 	}
 }
 

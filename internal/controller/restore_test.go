@@ -59,7 +59,7 @@ var _ = Describe("A restore", func() {
 		// A pass that has seen the finished restore has written the template.
 		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Rebalance.MaxConcurrentMoves++ })
 		b.settles(ctx)
-		Expect(objects.RestoreOf(b.statefulSet(ctx)).SecretName).To(Equal("bucket"), "the template is unchanged")
+		Expect(objects.RestoreOf(b.statefulSet(ctx))).To(Equal(objects.Place{SecretName: "bucket", Awaited: true}), "the template is unchanged")
 		for name, uid := range b.pods(ctx) {
 			if pods[name] != uid {
 				n++

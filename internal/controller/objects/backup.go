@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -23,10 +24,16 @@ const AnnotationIgnoreEarlierBackups = "ringkv.dev/ignore-earlier-backups"
 type Place struct {
 	SecretName string // with the credentials of a bucket
 	ClaimName  string // of a volume that all pods share
+	// Awaited makes the nodes answer LOADING until they have a cluster map. It is only for the location of a restore.
+	Awaited bool
 }
 
+const awaitRestoreVariable = "RINGKV_AWAIT_RESTORE"
+
 // PlaceOf is what pods need for a place.
-func PlaceOf(p *v1alpha1.BackupPlace) Place { return Place{p.SecretName, p.VolumeClaimName} }
+func PlaceOf(p *v1alpha1.BackupPlace) Place {
+	return Place{SecretName: p.SecretName, ClaimName: p.VolumeClaimName}
+}
 
 // door is where pods have the things of a Place. Older builds of the node know nothing of
 // it, so they are told by the environment.
@@ -55,6 +62,9 @@ func (p Place) mount(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.Con
 			WithPersistentVolumeClaim(corev1ac.PersistentVolumeClaimVolumeSource().WithClaimName(p.ClaimName)))
 		ctr.WithVolumeMounts(corev1ac.VolumeMount().WithName(d.volume).WithMountPath("/" + d.volume).WithReadOnly(d.readOnly))
 	}
+	if p.Awaited {
+		ctr.WithEnv(env(awaitRestoreVariable, "true"))
+	}
 }
 
 // BackupOf returns what the pods of a StatefulSet have for their backups.
@@ -64,7 +74,13 @@ func BackupOf(set *appsv1.StatefulSet) Place { return placeIn(&set.Spec.Template
 func BackupOfPod(pod *corev1.Pod) Place { return placeIn(&pod.Spec, backupDoor) }
 
 // RestoreOf returns what the pods of a StatefulSet have for what they began with.
-func RestoreOf(set *appsv1.StatefulSet) Place { return placeIn(&set.Spec.Template.Spec, restoreDoor) }
+func RestoreOf(set *appsv1.StatefulSet) Place {
+	p := placeIn(&set.Spec.Template.Spec, restoreDoor)
+	p.Awaited = slices.ContainsFunc(set.Spec.Template.Spec.Containers, func(c corev1.Container) bool {
+		return slices.ContainsFunc(c.Env, func(v corev1.EnvVar) bool { return v.Name == awaitRestoreVariable })
+	})
+	return p
+}
 
 func placeIn(spec *corev1.PodSpec, d door) (p Place) {
 	for _, v := range spec.Volumes {

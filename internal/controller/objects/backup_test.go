@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
@@ -19,6 +20,14 @@ func TestPodsGetWhatTheyNeedForBackups(t *testing.T) {
 	require.Equal(t, live.Spec.Template, convert[appsv1.StatefulSet](StatefulSet(plain(), after)).Spec.Template, "a restore that is done restarts nothing")
 	after.Image = "two"
 	require.Equal(t, Place{}, RestoreOf(convert[appsv1.StatefulSet](StatefulSet(plain(), after))), "pods that are replaced anyway do without")
+}
+
+func TestPodsAwaitARestoreAndAreNotRestartedAfterIt(t *testing.T) {
+	restore := Place{Awaited: true} // with workload identity, nothing is mounted
+	live := convert[appsv1.StatefulSet](StatefulSet(plain(), StatefulSetInput{Image: "one", Restore: restore}))
+	require.Contains(t, live.Spec.Template.Spec.Containers[0].Env, corev1.EnvVar{Name: "RINGKV_AWAIT_RESTORE", Value: "true"})
+	after := convert[appsv1.StatefulSet](StatefulSet(plain(), StatefulSetInput{Image: "one", Live: live}))
+	require.Equal(t, live.Spec.Template, after.Spec.Template)
 }
 
 func TestAFolderStaysOnItsVolume(t *testing.T) {
