@@ -92,8 +92,10 @@ func (t *trail) replayParts(r *replay) error {
 			continue
 		}
 		if p.First > r.applied+1 {
-			return damaged(t.manifest.Name, "its archived log has a gap from entry %d to %d of partition %d",
-				r.applied+1, p.First-1, partition)
+			if through, _, _ := t.cover.goesOn(t.manifest, t.division, partition); through >= t.until {
+				return nil // the gap is after the recovery point
+			}
+			return t.gap(partition)
 		}
 		if p.Size > 0 && r.last > r.applied {
 			if err := r.part(t.file.section(p.offset, p.Size)); err != nil {

@@ -196,6 +196,7 @@ func TestAHoleIsNotRestoredAcross(t *testing.T) {
 	shelf, backups = h.list()
 	require.True(t, shelf.NeedsBase(backups), "the 11th entry will never come")
 	require.Less(t, backups[0].RestorableTo, tenth)
+	h.requireAll(backups[0].RestorableTo)
 
 	h.backUp("second")
 	h.write(1)
@@ -205,6 +206,20 @@ func TestAHoleIsNotRestoredAcross(t *testing.T) {
 	require.False(t, shelf.NeedsBase(backups))
 	require.Equal(t, at(h.now), backups[0].RestorableTo)
 	h.requireAll(at(h.now))
+}
+
+func TestTheLastTimeBeforeAHoleIsRestored(t *testing.T) {
+	h := newHistory(t, openFolder(t, t.TempDir()))
+	h.backUp("first")
+	h.write(5)
+	h.ship("n1", 0, 1, 0)
+	before, shipped := at(h.now), uint64(len(h.batches[0]))
+	h.write(5)
+	h.ship("n1", 0, shipped+2, 0)
+	h.ship("n2", 1, 1, 0)
+	_, backups := h.list()
+	require.Equal(t, before, backups[0].RestorableTo)
+	h.requireAll(before)
 }
 
 func TestOldLogIsJoinedAndThenDeleted(t *testing.T) {

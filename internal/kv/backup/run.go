@@ -39,6 +39,10 @@ const (
 // not held for a backup that cannot be kept.
 func (o *office) start(ctx context.Context, b begun) (*cluster.BackupProgress, error) {
 	now := time.Now()
+	if b.Name == "" && o.isNameTaken(now.UTC().Format(nameLayout)) { // default names have a resolution of one second
+		time.Sleep(time.Until(now.Truncate(time.Second).Add(time.Second)))
+		now = time.Now()
+	}
 	b.Attempts++
 	if b.At == 0 {
 		b.At = cluster.MillisOf(now)
@@ -75,6 +79,12 @@ func (o *office) start(ctx context.Context, b begun) (*cluster.BackupProgress, e
 			return err
 		}, place.Put(ctx, folder+begunFile, strings.NewReader(string(note)))
 	})
+}
+
+func (o *office) isNameTaken(name string) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return slices.ContainsFunc(o.backups, func(b cluster.Backup) bool { return b.Name == name })
 }
 
 // task is work with a backup.

@@ -139,11 +139,16 @@ func (t *trail) check(partitions []uint32) error {
 		if t.tooNew != nil {
 			return tooNew(t.manifest.Name, t.manifest.Version, t.tooNew.Error())
 		}
-		through, _ := t.cover.after(t.manifest)
-		return damaged(t.manifest.Name, "the archived log of partition %d has a gap before %s; the latest time that can be restored is %s",
-			p, moment(t.until), moment(through))
+		return t.gap(p)
 	}
 	return nil
+}
+
+// gap is the error for a partition whose log does not reach the recovery point.
+func (t *trail) gap(partition uint32) error {
+	through, _ := t.cover.after(t.manifest)
+	return damaged(t.manifest.Name, "the archived log of partition %d has a gap before %s; the latest time that can be restored is %s",
+		partition, moment(t.until), moment(through))
 }
 
 // begins returns the last entry of a partition that its state has, and whether the partition is wanted.
