@@ -28,6 +28,7 @@ type importFlags struct {
 	skipDBs   []int
 	skipTypes []string
 	replace   bool
+	keep      bool
 	dryRun    bool
 
 	// Of a server that runs:
@@ -40,6 +41,7 @@ type importFlags struct {
 // typesToSkip are what redisimport.TypeOf returns.
 var typesToSkip = []string{
 	"string", "hash", "list", "set", "zset", "stream", "module", "array", "function", "script", "expiring-set", "path-hash",
+	redisimport.IDMP,
 }
 
 // unknownType matches what redisimport.TypeOf returns for the types of newer servers.
@@ -56,7 +58,7 @@ If the source is a running server (redis://HOST:PORT), the command copies a snap
 
 Either everything is imported, or the command lists what was not and fails. It checks the whole source first. If the source has unsupported data, such as module types, it writes nothing and names the flag that skips that data. Databases 0 to 15 keep their numbers.
 
-Existing keys in the cluster are kept unless you pass --replace. If the command is interrupted, run it again.`,
+Existing keys in the cluster are not overwritten. If they differ from the source, the command lists them and fails, unless you pass --replace or --keep-existing. If the command is interrupted, run it again.`,
 		Example: `  kvctl import dump.rdb --dry-run
   kvctl import dump.rdb --db 1=shop: --skip-types module
   kvctl import /var/lib/redis/appendonlydir
@@ -73,9 +75,10 @@ Existing keys in the cluster are kept unless you pass --replace. If the command 
 	flags := cmd.Flags()
 	flags.BoolVar(&f.dryRun, "dry-run", false, "only report what the source contains and what is unsupported")
 	flags.BoolVar(&f.replace, "replace", false, "overwrite keys that already exist in the cluster")
+	flags.BoolVar(&f.keep, "keep-existing", false, "keep the keys that already exist in the cluster, and succeed even if they differ")
 	flags.StringArrayVar(&f.prefixes, "db", nil, "import a database into database 0 with a key prefix, such as 1=shop: (or 1= for no prefix)")
 	flags.IntSliceVar(&f.skipDBs, "skip-db", nil, "skip these databases")
-	flags.StringSliceVar(&f.skipTypes, "skip-types", nil, "skip these types: string, hash, list, set, zset, stream, module, array, function")
+	flags.StringSliceVar(&f.skipTypes, "skip-types", nil, "skip these types: string, hash, list, set, zset, stream, module, array, function; or idmp for the producer IDs of streams")
 	flags.BoolVar(&f.rules.SkipLong, "skip-long", false, "skip keys that contain a string larger than 64 MiB")
 	flags.BoolVar(&f.follow, "follow", false, "from a server: keep replicating changes after the snapshot")
 	flags.BoolVar(&f.cutOver, "cutover", false, "from a server: replicate until caught up, then pause its writes so that you can switch clients")
@@ -85,6 +88,9 @@ Existing keys in the cluster are kept unless you pass --replace. If the command 
 	flags.StringVar(&f.authorities, "cacert", "", "file with the CA certificates to trust for rediss://HOST:PORT")
 	cmd.MarkFlagsMutuallyExclusive("scan", "follow")
 	cmd.MarkFlagsMutuallyExclusive("scan", "cutover")
+	for _, other := range []string{"replace", "follow", "cutover"} {
+		cmd.MarkFlagsMutuallyExclusive("keep-existing", other)
+	}
 	return cmd
 }
 
@@ -158,7 +164,7 @@ func (f *importFlags) transfer(cmd *cobra.Command, s *session, from string, sour
 	if err := s.mayNumber(cmd.Context(), found); err != nil {
 		return err
 	}
-	loader := &redisimport.Loader{Rules: f.rules, Replace: f.replace}
+	loader := &redisimport.Loader{Rules: f.rules, Replace: f.replace, KeepExisting: f.keep}
 	if err := loader.Open(cmd.Context(), options); err != nil {
 		return err
 	}
@@ -172,7 +178,8 @@ func (f *importFlags) check(cmd *cobra.Command, from string, source redisimport.
 	found, err := redisimport.Check(cmd.Context(), source, &f.rules)
 	done()
 	if errors.Is(err, rdb.ErrUnknownType) {
-		return nil, fmt.Errorf("%w. With --scan, a running server's other keys can be imported", err)
+		return nil, fmt.Errorf("%w. Nothing was written. Import from the running server with --scan instead, "+
+			"which reads the compact hashes of Redis 8.10 and lists the keys of any other unknown type", err)
 	}
 	if err != nil {
 		return nil, err
@@ -208,7 +215,7 @@ func (f *importFlags) load(cmd *cobra.Command, loader *redisimport.Loader, sourc
 	err := loader.Load(source)
 	done()
 	tellLoaded(forPeople(cmd.OutOrStdout()), loader, time.Since(began))
-	if err == nil && loader.Refused().Count > 0 {
+	if err == nil && (loader.Refused().Count > 0 || loader.KeptKeys().Count > 0 && !loader.KeepExisting) {
 		err = errReported
 	}
 	return err
@@ -259,9 +266,15 @@ func tellLoaded(out io.Writer, l *redisimport.Loader, took time.Duration) {
 	if n := len(l.Libraries()); n > 0 {
 		fmt.Fprintf(out, "%s loaded.\n", countLibraries(int64(n)))
 	}
-	if names := l.KeptKeys(); kept > 0 {
-		fmt.Fprintf(out, "%s already existed and kept the old value: use --replace to overwrite.\n", units.Plural(kept, "key"))
-		fmt.Fprintf(out, "Kept %s.\n", &names)
+	switch names := l.KeptKeys(); {
+	case l.KeepExisting && names.Count > 0:
+		fmt.Fprintf(out, "Kept as requested: %s.\n", &names)
+	case names.Count > 0:
+		fmt.Fprintf(out, "Not imported, because the cluster has a different value or expiry time: %s.\n", &names)
+		fmt.Fprintln(out, "Pass --replace to overwrite existing keys, or --keep-existing to keep them.")
+	}
+	if equal := kept - l.KeptKeys().Count; equal > 0 && !l.KeepExisting {
+		fmt.Fprintf(out, "%s already existed with the same value.\n", units.Plural(equal, "key"))
 	}
 	if refused.Count > 0 {
 		fmt.Fprintf(out, "Not imported: %s.\n", &refused)

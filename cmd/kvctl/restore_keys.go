@@ -7,10 +7,14 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net/http"
+	"net/url"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kvctl/dumpfile"
@@ -26,6 +30,8 @@ func newRestoreKeysCommand(s *session) *cobra.Command {
 
 The command covers all databases unless --db is given, and includes the consumer groups of streams. With --prefix "" and without --db, it also restores function libraries.
 
+A key whose earlier value would have expired by now cannot be restored. If such a key exists now, the command lists it and fails after restoring the others. Pass --expired delete or --expired keep to decide.
+
 With --dry-run, it only lists the keys that it would restore.`,
 		Example: `  kvctl restore-keys --prefix cart: --at 14:03 --dry-run
   kvctl restore-keys --prefix cart: --at 14:03`,
@@ -36,11 +42,15 @@ With --dry-run, it only lists the keys that it would restore.`,
 	flags.StringVar(&r.prefix, "prefix", "", `restore only keys with this prefix; "" means all keys`)
 	flags.StringVar(&r.when, "at", "", "point to restore to: "+pastForms)
 	flags.BoolVar(&r.dryRun, "dry-run", false, "list the keys that would be restored, without changing anything")
+	flags.StringVar(&r.onExpired, "expired", "", "what to do with existing keys whose earlier value would have expired by now: delete or keep")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("prefix", s.prefixNames))
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("at", s.backupNames))
 	cobra.CheckErr(cmd.MarkFlagRequired("prefix"))
 	cobra.CheckErr(cmd.MarkFlagRequired("at"))
 	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, _ []string) (err error) {
+		if !slices.Contains([]string{"", "delete", "keep"}, r.onExpired) {
+			return usageError{fmt.Errorf("--expired %q: must be delete or keep", r.onExpired)}
+		}
 		r.out = forPeople(cmd.OutOrStdout())
 		if r.at, err = pastMoment(cmd.Context(), t, r.when); err != nil {
 			return err
@@ -52,12 +62,13 @@ With --dry-run, it only lists the keys that it would restore.`,
 
 // pastKeys restores keys from the cluster's backups.
 type pastKeys struct {
-	session *session
-	prefix  string
-	when    string // as it was typed
-	at      time.Time
-	dryRun  bool
-	out     io.Writer
+	session   *session
+	prefix    string
+	when      string // as it was typed
+	at        time.Time
+	dryRun    bool
+	onExpired string
+	out       io.Writer
 }
 
 func (r *pastKeys) run(cmd *cobra.Command, t target.Target) error {
@@ -69,15 +80,19 @@ func (r *pastKeys) run(cmd *cobra.Command, t target.Target) error {
 	defer cleanUp()
 	then := r.session.newDumper(cmd, t, r.prefix, r.at)
 	done := showProgress(cmd.ErrOrStderr(), func() string { return "reading the backup" })
-	was, err := digest(cmd.Context(), then, kept)
+	was, expired, err := digest(cmd.Context(), then, kept)
 	if done(); err != nil {
 		return err
 	}
 	done = showProgress(cmd.ErrOrStderr(), func() string { return "comparing with the current data" })
-	is, err := digest(cmd.Context(), r.session.newDumper(cmd, t, r.prefix, time.Time{}), io.Discard)
+	is, _, err := digest(cmd.Context(), r.session.newDumper(cmd, t, r.prefix, time.Time{}), io.Discard)
 	if done(); err != nil {
 		return err
 	}
+	maps.DeleteFunc(expired, func(name dumpfile.Name, _ bool) bool {
+		_, exists := is[name]
+		return !exists
+	})
 	gone, changed := r.keepDifferent(was, is)
 	at := utc(cluster.MillisOf(r.at))
 	if r.dryRun || len(was) == 0 {
@@ -90,15 +105,71 @@ func (r *pastKeys) run(cmd *cobra.Command, t target.Target) error {
 		}
 		fmt.Fprintf(r.out, "%s restored as of %s: %d had been deleted, %d changed\n", back.written(), at, gone, changed)
 	}
-	if err := then.incomplete(); err != nil {
-		return fmt.Errorf("some keys were not restored: %w", err)
+	deleter := &api{session: r.session, target: t}
+	if r.session.hasDatabase(cmd) { // then the names have no database
+		deleter.database = r.session.databaseOf(cmd)
 	}
-	return nil
+	err = r.handleExpired(cmd.Context(), deleter, expired)
+	if incomplete := then.incomplete(); incomplete != nil {
+		return errors.Join(fmt.Errorf("some keys were not restored: %w", incomplete), err)
+	}
+	return err
+}
+
+// handleExpired deals with the keys that exist now, and whose earlier values would have expired. Such a key may have been
+// overwritten by mistake or recreated legitimately, so only the user can decide.
+func (r *pastKeys) handleExpired(ctx context.Context, a *api, expired map[dumpfile.Name]bool) error {
+	if len(expired) == 0 || r.onExpired == "keep" {
+		return nil
+	}
+	names, count := slices.SortedFunc(maps.Keys(expired), byName), units.Plural(len(expired), "key")
+	if r.dryRun || r.onExpired == "" {
+		for _, name := range names {
+			r.list("expired", name)
+		}
+		if r.dryRun {
+			return nil
+		}
+		return fmt.Errorf("%s not restored, because the earlier value would have expired by now: pass --expired delete or --expired keep", count)
+	}
+	deletes, ctx := errgroup.WithContext(ctx)
+	deletes.SetLimit(restorers)
+	for _, name := range names {
+		query := url.Values{}
+		if name.Key == "" {
+			query.Set("key", "")
+		}
+		if name.DB != 0 {
+			query.Set("db", strconv.Itoa(name.DB))
+		}
+		deletes.Go(func() error {
+			return a.write(ctx, http.MethodDelete, "/v1/keys/"+url.PathEscape(name.Key)+"?"+query.Encode(), nil)
+		})
+	}
+	if err := deletes.Wait(); err != nil {
+		return fmt.Errorf("delete the keys whose earlier value has expired: %w", err)
+	}
+	_, err := fmt.Fprintf(r.out, "%s deleted, because the earlier value would have expired by now\n", count)
+	return err
+}
+
+func byName(a, b dumpfile.Name) int {
+	return cmp.Or(cmp.Compare(a.DB, b.DB), cmp.Compare(a.Key, b.Key))
+}
+
+func (r *pastKeys) list(what string, name dumpfile.Name) {
+	switch {
+	case name.IsLibrary:
+		fmt.Fprintln(r.out, what, name)
+	case name.DB != 0:
+		fmt.Fprintf(r.out, "%s %s (database %d)\n", what, printable(name.Key), name.DB)
+	default:
+		fmt.Fprintln(r.out, what, printable(name.Key))
+	}
 }
 
 // keepDifferent removes from was what has not changed, and counts the rest.
 func (r *pastKeys) keepDifferent(was, is dumpfile.Digests) (gone, changed int) {
-	byName := func(a, b dumpfile.Name) int { return cmp.Or(cmp.Compare(a.DB, b.DB), cmp.Compare(a.Key, b.Key)) }
 	for _, name := range slices.SortedFunc(maps.Keys(was), byName) {
 		has, there := is[name]
 		what := "changed"
@@ -112,22 +183,16 @@ func (r *pastKeys) keepDifferent(was, is dumpfile.Digests) (gone, changed int) {
 			delete(was, name)
 			continue
 		}
-		switch {
-		case !r.dryRun:
-		case name.IsLibrary:
-			fmt.Fprintln(r.out, what, name)
-		case name.DB != 0:
-			fmt.Fprintf(r.out, "%s %s (database %d)\n", what, printable(name.Key), name.DB)
-		default:
-			fmt.Fprintln(r.out, what, printable(name.Key))
+		if r.dryRun {
+			r.list(what, name)
 		}
 	}
 	return gone, changed
 }
 
-// digest copies a dump to a writer, and returns the digests of what has not expired. It leaves out streams that came without
-// their state: restoring those would delete their consumer groups.
-func digest(ctx context.Context, d *dumper, to io.Writer) (dumpfile.Digests, error) {
+// digest copies a dump to a writer, and returns the digests of its keys and the names of the expired ones. It leaves out streams that
+// came without their state: restoring those would delete their consumer groups.
+func digest(ctx context.Context, d *dumper, to io.Writer) (_ dumpfile.Digests, expired map[dumpfile.Name]bool, _ error) {
 	in, out := io.Pipe()
 	dumped := make(chan error, 1)
 	go func() {
@@ -135,9 +200,11 @@ func digest(ctx context.Context, d *dumper, to io.Writer) (dumpfile.Digests, err
 		out.CloseWithError(err)
 		dumped <- err
 	}()
-	digests, now := dumpfile.Digests{}, time.Now()
+	digests, expired, now := dumpfile.Digests{}, map[dumpfile.Name]bool{}, time.Now()
 	err := dumpfile.Each(in, func(r *dumpfile.Record) error {
-		if !r.Expired(now) && (r.Type != dumpfile.Stream || r.State != nil) {
+		if r.Expired(now) {
+			expired[r.Name] = true
+		} else if r.Type != dumpfile.Stream || r.State != nil {
 			digests.Add(r)
 		}
 		return nil
@@ -146,5 +213,5 @@ func digest(ctx context.Context, d *dumper, to io.Writer) (dumpfile.Digests, err
 		err = nil
 	}
 	in.CloseWithError(err)
-	return digests, cmp.Or(<-dumped, err)
+	return digests, expired, cmp.Or(<-dumped, err)
 }

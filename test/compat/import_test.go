@@ -195,6 +195,27 @@ func TestWhatOnlyRedis8HasIsNamed(t *testing.T) {
 	require.Empty(t, dataOf(t, c.address))
 }
 
+func TestImportFailsUnlessEverythingArrives(t *testing.T) {
+	c, s := startOwnCluster(t), redis88.start(t)
+	sendLines(t, s.Client, "XADD s IDMP producer 1 * a b", "SET k source", "SAVE")
+	for _, from := range [][]string{{filepath.Join(s.dir, "dump.rdb")}, {s.url(), "--scan"}, {s.url(), "--cutover"}} {
+		require.Contains(t, c.kvctlFails(t, append([]string{"import"}, from...)...), `XADD IDMP in 1 key: "s"`)
+	}
+	require.Empty(t, dataOf(t, c.address))
+	args := []string{"import", s.url(), "--skip-types", "idmp"}
+	c.kvctl(t, args...)
+	require.Contains(t, c.kvctl(t, args...), "2 keys already existed with the same value")
+	require.NoError(t, c.Set(t.Context(), "k", "other", 0).Err())
+	require.Contains(t, c.kvctlFails(t, args...), `different value or expiry time: 1 key: "k"`)
+	c.kvctl(t, append(args, "--keep-existing")...)
+	require.Equal(t, "other", c.Get(t.Context(), "k").Val())
+
+	f := startFollowing(t, c, s.url(), "--skip-types", "idmp", "--db", "1=", "--replace")
+	sendLines(t, s.Client, "SELECT 1", "SET k one", "SELECT 0")
+	require.Contains(t, f.wait(t), `its name collides with that of "k"`)
+	require.Equal(t, "source", c.Get(t.Context(), "k").Val())
+}
+
 func TestLargeStreamsAreImportedInParts(t *testing.T) {
 	c, s := startOwnCluster(t), redis70.start(t)
 	const fill = `for i = 1, tonumber(ARGV[1]) do redis.call('XADD', KEYS[1], i .. '-1', 'f', string.rep('x', ARGV[2]) .. i) end return 1`

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // What files have that the store does not: it is found and named, and passed over.
@@ -22,6 +23,11 @@ const (
 	typeStream5   = 27
 	typeArray     = 28 // of Redis 8.8
 	streamIDBytes = 16
+
+	// The compact hashes of Redis 8.10.
+	typeCompactFirst, typeCompactLast = 29, 32
+	// firstOpcode is above all types, and below the opcodes that servers have added.
+	firstOpcode = 200
 )
 
 // Function is the Foreign of an entry that holds a function library.
@@ -186,7 +192,7 @@ func (r *reader) skipStreamPacks() (longest uint64) {
 
 // skipStreamState passes over what is behind the entries of a stream: numbers about it, its groups with
 // what waits in them, and since type 4 what producers have sent.
-func (r *reader) skipStreamState(id byte) {
+func (r *reader) skipStreamState(id byte) (hasProducerIDs bool) {
 	r.skipLengths(3) // entries, the last ID
 	if id >= typeStream2 {
 		r.skipLengths(5) // the first ID, the last one deleted, entries ever
@@ -195,7 +201,7 @@ func (r *reader) skipStreamState(id byte) {
 		r.skipGroup(id)
 	}
 	if id < typeStream4 {
-		return
+		return false
 	}
 	r.skipLengths(2)
 	for producers := r.length(r.byte()); producers > 0 && !r.bad; producers-- {
@@ -203,9 +209,26 @@ func (r *reader) skipStreamState(id byte) {
 		for n := r.length(r.byte()); n > 0 && !r.bad; n-- {
 			r.skipString()
 			r.skipLengths(2)
+			hasProducerIDs = true
 		}
 	}
 	r.skipLengths(2)
+	return hasProducerIDs
+}
+
+// HasProducerIDs reports whether the entry is a stream with IDs that XADD IDMP has recorded. The store does not keep them.
+func (e *Entry) HasProducerIDs() bool {
+	if e.Kind != store.Stream || e.Type < typeStream4 || e.Value == nil {
+		return false
+	}
+	r := &reader{rest: e.Value}
+	r.skipStreamPacks()
+	return r.skipStreamState(e.Type)
+}
+
+// IsCompactHash reports whether the entry is a hash in an encoding of Redis 8.10 that this package cannot decode.
+func (e *Entry) IsCompactHash() bool {
+	return e.Foreign != "" && e.Type >= typeCompactFirst && e.Type <= typeCompactLast
 }
 
 func (r *reader) skipGroup(id byte) {
@@ -253,6 +276,9 @@ func LibraryEntry(code []byte) *Entry {
 // unknown is the error for a type whose encoding is unknown, so that the rest of the file cannot be read.
 func (f *File) unknown(id byte) error {
 	writer := cmp.Or(f.notes["valkey-ver"], f.notes["redis-ver"])
+	if id >= firstOpcode { // it has no key
+		return fmt.Errorf("the file has a record of type %d (%s, written by version %s): %w", id, f.Version(), writer, ErrUnknownType)
+	}
 	return fmt.Errorf("key %q has a value of type %d (%s, written by version %s): %w", f.key, id, f.Version(), writer, ErrUnknownType)
 }
 

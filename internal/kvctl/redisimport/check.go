@@ -35,6 +35,8 @@ type Findings struct {
 	Foreign  map[string]*Sample
 	Homeless map[int]*Sample
 	TooLong  Sample
+	// Idempotent are streams with producer IDs.
+	Idempotent Sample
 
 	other   []string // misfits of other kinds
 	damaged bool     // an earlier part of the current key is
@@ -87,7 +89,7 @@ func misfitsOf(s Source, r *Rules) []string {
 func Check(ctx context.Context, s Source, r *Rules) (*Findings, error) {
 	now := time.Now()
 	f := &Findings{Types: map[string]int64{}, Foreign: map[string]*Sample{}, Homeless: map[int]*Sample{}}
-	functions := newScratch()
+	functions, names := newScratch(), newCollisions()
 	err := s.Each(func(e *rdb.Entry) error {
 		if !e.More {
 			f.Types[TypeOf(e)]++
@@ -97,12 +99,14 @@ func Check(ctx context.Context, s Source, r *Rules) (*Findings, error) {
 			f.noteLibrary(e, functions)
 			return ctx.Err()
 		}
-		f.note(e, v, e.More)
+		if f.note(e, v, e.More); v == taken && !e.More {
+			names.note(r, e)
+		}
 		f.Numbered = f.Numbered || v == taken && !r.isInFirst(e.DB)
 		return ctx.Err()
 	})
 	if err == nil {
-		f.other = append(f.other, misfitsOf(s, r)...)
+		f.other = slices.Concat(f.other, names.misfits(), misfitsOf(s, r))
 	}
 	return f, err
 }
@@ -154,6 +158,8 @@ func (f *Findings) note(e *rdb.Entry, v verdict, more bool) {
 		f.Empty.add(name)
 	case tooLong:
 		f.TooLong.add(name)
+	case idempotent:
+		f.Idempotent.add(name)
 	case foreign:
 		sampleIn(f.Foreign, strings.TrimSpace(e.Foreign+" "+e.Which)).add(name)
 	case homeless:
@@ -176,5 +182,12 @@ func (f *Findings) Misfits() []string {
 	if f.TooLong.Count > 0 {
 		all = append(all, fmt.Sprintf("strings larger than %s in %s. Skip with --skip-long", units.Bytes(MaxBytes), &f.TooLong))
 	}
-	return append(all, f.other...)
+	return slices.Concat(all, idmpMisfits(&f.Idempotent), f.other)
+}
+
+func idmpMisfits(streams *Sample) []string {
+	if streams.Count == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("the producer IDs of XADD IDMP in %s. You can %s", streams, idmpAdvice)}
 }

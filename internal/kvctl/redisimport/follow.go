@@ -218,7 +218,12 @@ func (f *Follower) copyKeys(ctx context.Context, s *followed, keys map[place]str
 		}
 	}
 	for db, keys := range byDB {
-		if err := f.readers.fetch(ctx, s.origin, db, keys, f.put, f.Loader.Flush); err != nil {
+		namesakes, err := f.existingNamesakes(ctx, s, db, keys)
+		if err != nil {
+			return err
+		}
+		put := func(e *rdb.Entry) error { return f.put(e, namesakes) }
+		if err := f.readers.fetch(ctx, s.origin, db, keys, put, f.Loader.Flush); err != nil {
 			return err
 		}
 	}
@@ -229,10 +234,15 @@ func (f *Follower) copyKeys(ctx context.Context, s *followed, keys map[place]str
 }
 
 // put makes a key of the cluster what it is at the server.
-func (f *Follower) put(e *rdb.Entry) error {
+func (f *Follower) put(e *rdb.Entry, namesakes map[string]string) error {
 	l := f.Loader
+	name := l.Rules.appendName(nil, e)
+	namesake, collides := namesakes[string(name)]
 	if e.Exists() {
 		switch v := l.Rules.judge(e, time.Now()); {
+		case v == taken && collides:
+			l.refuse(Describe(e), "its name collides with that of "+namesake+"; rename or delete one of them at the source")
+			return nil
 		case v == taken:
 			return l.Take(e)
 		case v.isMisfit():
@@ -240,11 +250,10 @@ func (f *Follower) put(e *rdb.Entry) error {
 			return nil
 		}
 	}
-	if !l.Rules.hasDatabase(e.DB) {
+	if !l.Rules.hasDatabase(e.DB) || collides {
 		return nil
 	}
 	// The key is deleted, has expired, or now has a type that is left out: an earlier value must not stay.
-	name := l.Rules.appendName(nil, e)
 	return l.writer.Write(name, func(dst []byte) []byte { return respclient.AppendCommand(dst, words("DEL", name)...) })
 }
 

@@ -111,10 +111,24 @@ func (l *Loader) finish(k *largeKey, expireAt int64) error {
 	case err != nil && !strings.Contains(err.Error(), "no such key"): // else an earlier attempt has renamed it
 		return k.fail(err)
 	case err == nil && string(reply.Text) == "0":
-		l.keep(k.name)
+		l.noteExisting(k, expireAt)
 		_, err = l.writer.Do(k.name, words("DEL", k.aside))
 		return err
 	}
 	l.Written.Add(1)
 	return nil
+}
+
+// noteExisting has an existing key compared with the collection that was written under a temporary name. One that is too large
+// for DUMP counts as different.
+func (l *Loader) noteExisting(k *largeKey, expireAt int64) {
+	if !l.KeepExisting {
+		if reply, err := l.writer.Do(k.name, words("DUMP", k.aside)); err == nil {
+			e := &rdb.Entry{ExpireAt: expireAt}
+			e.TakePayload(reply.Text)
+			l.existing.add(k.name, e, false)
+			return
+		}
+	}
+	l.keep(k.name)
 }

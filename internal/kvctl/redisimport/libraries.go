@@ -92,6 +92,11 @@ func (l *Loader) takeLibrary(e *rdb.Entry) error {
 	code, exists := existing[name]
 	switch {
 	case bytes.Equal(code, e.Code):
+	case exists && l.KeepExisting:
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.kept.add(func() string { return Describe(e) })
+		return nil
 	case exists && !l.Replace:
 		l.refuse(Describe(e), "the cluster has it with different code; --replace overwrites it")
 		return nil

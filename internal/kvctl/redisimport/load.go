@@ -1,11 +1,11 @@
 package redisimport
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -20,17 +20,18 @@ import (
 // Loader writes the keys of a source into a cluster. Its counters may be looked at meanwhile.
 type Loader struct {
 	Rules Rules
-	// Replace writes over keys that the cluster has; else they stay as they are.
+	// Replace overwrites keys that exist in the cluster. Otherwise they are kept, and compared with the source.
 	Replace bool
+	// KeepExisting skips that comparison, and keeps existing function libraries too.
+	KeepExisting bool
 
-	// Written is how many keys were, and Kept how many stayed.
+	// Written counts the keys that were written, and Kept those that existed already.
 	Written, Kept atomic.Int64
 
 	mu sync.Mutex
-	// refused are keys that did not arrive, with the reasons, and kept those that the cluster already had.
+	// refused are the keys that failed, with the reasons. kept are the existing keys that are not known to equal the source's.
 	refused, kept Sample
-	// doubtful are keys that existed when their write was retried: the first attempt may have created them.
-	doubtful []doubtfulKey
+	existing      existingKeys
 
 	writer    *Writer
 	large     *largeKey // that is being written; nil: none
@@ -48,26 +49,43 @@ const mostRefused = 100
 // Open connects to the cluster.
 func (l *Loader) Open(ctx context.Context, o respcluster.Options) (err error) {
 	if l.writer, err = NewWriter(ctx, o, l.answer); err == nil {
-		l.writer.resent, l.libraries = l.answerResent, map[string]bool{}
+		l.writer.exists, l.existing.options, l.libraries = l.answerExists, o, map[string]bool{}
 	}
 	return err
 }
 
 // Close waits until everything is written.
-func (l *Loader) Close() error { return cmp.Or(l.Flush(), l.writer.Close()) }
+func (l *Loader) Close() error { return cmp.Or(l.Flush(), l.existing.close(), l.writer.Close()) }
 
 // Flush waits until everything that was taken so far is written and counted.
 func (l *Loader) Flush() error {
 	if err := l.writer.Flush(); err != nil {
 		return err
 	}
-	return l.resolveDoubts()
+	compared, err := l.existing.compare(l.writer.ctx)
+	for _, name := range slices.Sorted(maps.Keys(compared)) {
+		switch k := compared[name]; {
+		case k.differs:
+			l.keep([]byte(name))
+		case k.retried:
+			l.Written.Add(1)
+		default:
+			l.Kept.Add(1)
+		}
+	}
+	return err
 }
 
 // Load writes everything that the rules take. What does not fit is added to Refused.
 func (l *Loader) Load(s Source) error {
 	now := time.Now()
+	l.existing.relative = hasRelativeExpiry(s)
 	err := s.Each(func(e *rdb.Entry) error {
+		if l.existing.isFull() {
+			if err := l.Flush(); err != nil {
+				return err
+			}
+		}
 		v := l.Rules.judge(e, now)
 		if v == taken {
 			return l.Take(e)
@@ -90,7 +108,7 @@ func (l *Loader) Refused() Sample {
 	return l.refused
 }
 
-// KeptKeys returns the keys that were not written because the cluster already had them.
+// KeptKeys returns the existing keys that were not overwritten, except those that were found to equal the source's.
 func (l *Loader) KeptKeys() Sample {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -175,13 +193,7 @@ func (l *Loader) answer(key []byte, reply *respclient.Reply) {
 	err, _ := reply.Err().(respclient.ServerError) //nolint:errorlint // as the reply gave it, never wrapped
 	switch err.Prefix() {
 	case "":
-		if reply.Null {
-			l.keep(key)
-		} else {
-			l.Written.Add(1)
-		}
-	case "BUSYKEY":
-		l.keep(key)
+		l.Written.Add(1)
 	case "OOM", "DISKFULL", "NOPERM", "NOAUTH", "READONLY":
 		l.writer.Stop(fmt.Errorf("the cluster no longer accepts writes: %w", err))
 	default:
@@ -189,48 +201,13 @@ func (l *Loader) answer(key []byte, reply *respclient.Reply) {
 	}
 }
 
-// doubtfulKey is a key with the fingerprint of the value that was sent for it.
-type doubtfulKey struct {
-	name []byte
-	sent uint64
-}
-
-// answerResent is answer for a SET or RESTORE that was retried.
-func (l *Loader) answerResent(key, command []byte, reply *respclient.Reply) {
-	args, err := (&commandReader{in: bufio.NewReader(bytes.NewReader(command))}).next()
-	if exists := reply.Null || bytes.HasPrefix(reply.Text, []byte("BUSYKEY")); err != nil || !exists {
-		l.answer(key, reply)
-		return
-	}
-	var sent rdb.Entry
-	if commandName(args) == "SET" {
-		sent.TakePayload(rdb.End(rdb.AppendString(rdb.Begin(nil, store.String, 1), args[2]), 0))
-	} else {
-		sent.TakePayload(args[3])
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.doubtful = append(l.doubtful, doubtfulKey{bytes.Clone(key), fingerprint(&sent, 0)})
-}
-
-// resolveDoubts counts a doubtful key as written if it has the value that was sent. No write is in flight.
-func (l *Loader) resolveDoubts() error {
-	doubtful := l.doubtful
-	l.doubtful = nil
-	for _, k := range doubtful {
-		reply, err := l.writer.Do(k.name, words("DUMP", k.name))
-		if reply == nil {
-			return err
-		}
-		var stored rdb.Entry
-		if err == nil {
-			stored.TakePayload(reply.Text)
-		}
-		if fingerprint(&stored, 0) == k.sent {
-			l.Written.Add(1)
-		} else {
-			l.keep(k.name)
+// answerExists handles a SET or RESTORE that found its key in the cluster. Any goroutine may call it.
+func (l *Loader) answerExists(key, command []byte, retried bool) {
+	if !l.KeepExisting || retried {
+		if e, err := entryOf(command); err == nil {
+			l.existing.add(key, e, retried)
+			return
 		}
 	}
-	return nil
+	l.keep(key)
 }

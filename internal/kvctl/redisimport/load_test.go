@@ -112,6 +112,99 @@ func TestKeysThatAreThereStayUnlessReplaced(t *testing.T) {
 	require.Equal(t, content(t, old), content(t, s.c))
 }
 
+func TestExistingKeysAreComparedWithTheSource(t *testing.T) {
+	old, long := newContext(), strings.Repeat("x", 900_000)
+	for _, line := range []string{
+		"SET string v", "SET expiring v PXAT 5000000000000", "SADD set a", "XADD stream 1-1 a b", "RPUSH list " + long + " " + long + " " + long,
+	} {
+		do(old, line)
+	}
+	path := filepath.Join(t.TempDir(), "dump.rdb")
+	writeFile(t, path, old)
+	s := serve(t, nil)
+	load(t, path, new(Loader), s)
+	again := new(Loader)
+	load(t, path, again, s)
+	require.EqualValues(t, 5, again.Kept.Load())
+	require.Zero(t, again.KeptKeys(), "running an import again finds nothing missing")
+
+	for _, line := range []string{"PERSIST expiring", "SADD set b", "LSET list 1 y"} {
+		do(s.c, line)
+	}
+	again = new(Loader)
+	load(t, path, again, s)
+	require.Equal(t, []string{`"expiring"`, `"list"`, `"set"`}, again.KeptKeys().Names)
+}
+
+func TestKeysThatWouldGetTheSameNameAreRefused(t *testing.T) {
+	in := func(db int, key string) *rdb.Entry {
+		e := listEntry(key, false, "x")
+		e.DB = db
+		return e
+	}
+	source := entries{all: []*rdb.Entry{in(0, "a:k"), in(0, "k"), in(1, "k"), in(1, "k"), in(1, "b:j"), in(2, "j"), in(3, "k")}}
+	found, err := Check(t.Context(), source, &Rules{Prefixes: map[int]string{1: "a:", 2: "a:b:"}})
+	require.NoError(t, err)
+	require.Len(t, found.Misfits(), 1)
+	require.Contains(t, found.Misfits()[0], `"k" of database 1 and "a:k"`)
+	require.Contains(t, found.Misfits()[0], `"j" of database 2 and "b:j" of database 1`)
+	found, err = Check(t.Context(), source, &Rules{Prefixes: map[int]string{1: "one:", 2: "two:"}})
+	require.NoError(t, err)
+	require.Empty(t, found.Misfits())
+}
+
+func TestPartsOfFilesAreNotImportedSilently(t *testing.T) {
+	whole, err := os.ReadFile(realFile)
+	require.NoError(t, err)
+	for tail, wantError := range map[string]bool{string(whole): true, strings.Repeat("a", markBytes): false, "\x00\x00\n": false} {
+		source, err := Open("-", strings.NewReader(string(whole)+tail))
+		require.NoError(t, err)
+		_, err = Check(t.Context(), source, new(Rules))
+		require.Equal(t, wantError, err != nil, "%v", err)
+		require.NoError(t, source.Close())
+	}
+
+	dir := t.TempDir()
+	write := func(name, content string) {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
+	}
+	write("a.manifest", "file base seq 1 type b\nfile incr seq 1 type i\n")
+	write("incr", "*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n")
+	write("base", string(whole))
+	_, err = Open(filepath.Join(dir, "incr"), nil)
+	require.ErrorContains(t, err, "only one of the 2 parts")
+	writeFile(t, filepath.Join(dir, "base"), newContext())
+	_, err = Open(filepath.Join(dir, "incr"), nil)
+	require.NoError(t, err, "the other part has no data")
+}
+
+func TestCompactHashesAreReadFieldByField(t *testing.T) {
+	s := serve(t, nil)
+	for _, line := range []string{"HSET plain a 1 b 2", "HSET timed a 1 b 2", "HPEXPIREAT timed 5000000000000 FIELDS 1 b", "SET other v"} {
+		do(s.c, line)
+	}
+	origin, err := ParseOrigin("redis://"+s.listener.Addr().String(), "")
+	require.NoError(t, err)
+	r, err := origin.reader(t.Context())
+	require.NoError(t, err)
+	defer r.conn.Close()
+	var compact []*rdb.Entry
+	for _, key := range []string{"plain", "timed", "other", "gone"} {
+		e := &rdb.Entry{Key: []byte(key)}
+		e.TakePayload(rdb.End([]byte{30, 0}, 0))
+		require.True(t, e.IsCompactHash())
+		compact = append(compact, e)
+	}
+	require.NoError(t, r.readHashes(compact, func(*rdb.Entry) error { return nil }))
+	for _, e := range compact[:2] {
+		var want rdb.Entry
+		want.TakePayload(bulk(execute(s.c, words("DUMP", e.Key))))
+		require.Equal(t, fingerprint(&want, 0), fingerprint(e, 0), "%s", e.Key)
+	}
+	require.Equal(t, "type-30", compact[2].Foreign)
+	require.False(t, compact[3].Exists())
+}
+
 const library = "#!lua name=%s\nredis.register_function('%[1]s', function() return %d end)"
 
 func TestLibrariesArriveOrAreNamed(t *testing.T) {

@@ -53,13 +53,13 @@ func Open(path string, in io.Reader) (Source, error) {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
 		if notes := snapshotFile.Notes(); notes["aof-preamble"] == "1" || notes["aof-base"] == "1" {
-			return openLog(path), nil
+			return openLog(path)
 		}
 		return &snapshot{path: path}, nil
 	}
 	switch line := firstLine(unpacked); {
 	case bytes.HasPrefix(line, []byte("*")), line == nil && bytes.HasPrefix(head, []byte("#TS:")):
-		return openLog(path), nil
+		return openLog(path)
 	case bytes.HasPrefix(line, []byte("file ")) && bytes.Contains(line, []byte(" seq ")):
 		return asSource(openManifest(path))
 	case isCommand(line):
@@ -72,16 +72,30 @@ var errNoFormat = errors.New("not a Redis or Valkey file: expected a dump.rdb, a
 
 const logWriter = "Redis or Valkey, as an append-only file"
 
-// openLog opens a single append-only file.
-func openLog(path string) Source {
-	h := &history{parts: []string{path}, writer: logWriter}
+// openLog opens a single append-only file. It refuses one part of several, unless the others are empty.
+func openLog(path string) (Source, error) {
 	manifests, _ := filepath.Glob(filepath.Join(filepath.Dir(path), "*.manifest"))
 	for _, manifest := range manifests {
-		if whole, err := openManifest(manifest); err == nil && len(whole.parts) > 1 && slices.Contains(whole.parts, filepath.Clean(path)) {
-			h.remark(fmt.Sprintf("This file is one of %d parts. To import all of the server's data, specify %s.", len(whole.parts), manifest))
+		whole, err := openManifest(manifest)
+		if err != nil || !slices.Contains(whole.parts, filepath.Clean(path)) {
+			continue
+		}
+		if slices.ContainsFunc(whole.parts, func(part string) bool { return part != filepath.Clean(path) && hasData(part) }) {
+			return nil, fmt.Errorf("%s is only one of the %d parts of an append-only file: specify %s to import all of the data, "+
+				"or pass this part on standard input to import it alone", path, len(whole.parts), manifest)
 		}
 	}
-	return h
+	return &history{parts: []string{path}, writer: logWriter}, nil
+}
+
+// hasData reports whether a part of an append-only file has any key or command, or cannot be read.
+func hasData(path string) bool {
+	if info, err := os.Stat(path); err != nil || info.Size() > 4096 {
+		return true
+	}
+	commands := false
+	err := new(history).walkPart(path, func(*rdb.Entry) error { return errDone }, func([][]byte) { commands = true })
+	return err != nil || commands
 }
 
 // openFolder opens an append-only file of Redis 7 or later, which has several parts. A manifest says which:

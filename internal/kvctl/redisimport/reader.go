@@ -39,6 +39,12 @@ func (o *Origin) reader(ctx context.Context) (*reader, error) {
 	return &reader{conn: conn, exact: err == nil || moved}, nil
 }
 
+// isSelectRefused reports whether a server does not have a database.
+func isSelectRefused(err error) bool {
+	refusal, _ := errors.AsType[respclient.ServerError](err)
+	return strings.Contains(string(refusal), "DB index is out of range") || strings.Contains(string(refusal), "SELECT is not allowed")
+}
+
 func (r *reader) choose(ctx context.Context, db int) error {
 	if r.db == db {
 		return nil
@@ -105,6 +111,7 @@ func (r *reader) fetchOwn(
 		if err := errors.Join(r.conn.SetDeadline(time.Now().Add(fetchTime)), r.conn.Write(out)); err != nil {
 			return nil, err
 		}
+		var compact []*rdb.Entry
 		for _, key := range some {
 			err := r.read(asking, &deadline, &payload)
 			if to, ok := redirectOf(err); ok {
@@ -120,9 +127,14 @@ func (r *reader) fetchOwn(
 			if !payload.Null {
 				e.TakePayload(payload.Text)
 			}
-			if err := cmp.Or(f(&e), ctx.Err(), r.conn.SetDeadline(time.Now().Add(fetchTime))); err != nil { // f can take long
+			if e.IsCompactHash() {
+				compact = append(compact, &e)
+			} else if err := cmp.Or(f(&e), ctx.Err(), r.conn.SetDeadline(time.Now().Add(fetchTime))); err != nil { // f can take long
 				return nil, err
 			}
+		}
+		if err := r.readHashes(compact, f); err != nil {
+			return nil, err
 		}
 	}
 	return moved, r.conn.SetDeadline(time.Time{})

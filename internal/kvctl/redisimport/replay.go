@@ -35,6 +35,8 @@ type replay struct {
 	failed map[string]int
 	// failedFunctions counts the same for FUNCTION.
 	failedFunctions map[string]int
+	// idempotent are the streams whose producer IDs the scratch databases have dropped.
+	idempotent []place
 }
 
 // unknownValue says why a key's value is not known. One of the fields is set.
@@ -93,6 +95,9 @@ func (p *replay) add(e *rdb.Entry) {
 	case e.Foreign != "":
 		p.unknown[at] = unknownValue{foreign: e.Foreign}
 	case !e.IsEmpty():
+		if e.HasProducerIDs() {
+			p.idempotent = append(p.idempotent, at)
+		}
 		if err := p.restore(e); err != nil {
 			p.unknown[at] = unknownValue{failure: describeFailure(words("RESTORE"), err)}
 		}
@@ -332,7 +337,13 @@ func (p *replay) misfits(r *Rules) []string {
 		}
 		sampleIn(keys, failure).add(func() string { return describe(at.db, []byte(at.key)) })
 	}
-	var all []string
+	var streams Sample
+	for _, at := range p.idempotent {
+		if !r.SkipTypes[IDMP] && !r.SkipTypes[kindNames[store.Stream]] && !r.SkipDatabases[at.db] {
+			streams.add(func() string { return describe(at.db, []byte(at.key)) })
+		}
+	}
+	all := idmpMisfits(&streams)
 	for _, failure := range slices.Sorted(maps.Keys(keys)) {
 		all = append(all, fmt.Sprintf("%s cannot be replayed, and affects %s. %s", failure, keys[failure], advice))
 	}

@@ -48,7 +48,13 @@ const (
 	foreign  // no cluster has that type
 	homeless // its database has no prefix
 	tooLong
+	idempotent // a stream that remembers producer IDs
 )
+
+// IDMP in Rules.SkipTypes imports streams without the producer IDs that XADD IDMP records.
+const IDMP = "idmp"
+
+const idmpAdvice = "import without them using --skip-types " + IDMP + "; a producer's retry can then add a duplicate entry"
 
 func (r *Rules) judge(e *rdb.Entry, now time.Time) verdict {
 	_, known := r.Prefixes[e.DB]
@@ -68,18 +74,24 @@ func (r *Rules) judge(e *rdb.Entry, now time.Time) verdict {
 		return tooLong
 	case e.IsEmpty():
 		return empty
+	case !r.SkipTypes[IDMP] && e.HasProducerIDs():
+		return idempotent
 	}
 	return taken
 }
 
 // isMisfit reports whether a key can be neither imported nor left out.
-func (v verdict) isMisfit() bool { return v == foreign || v == homeless || v == tooLong }
+func (v verdict) isMisfit() bool {
+	return v == foreign || v == homeless || v == tooLong || v == idempotent
+}
 
 // advice says why an entry is a misfit, and which flag handles it.
 func (v verdict) advice(e *rdb.Entry) string {
 	switch v {
 	case foreign:
 		return fmt.Sprintf("ringkv does not support the type %[1]s; skip it with --skip-types %[1]s", e.Foreign)
+	case idempotent:
+		return "ringkv does not support the producer IDs of XADD IDMP; " + idmpAdvice
 	case homeless:
 		return fmt.Sprintf("ringkv supports databases 0 to %d; use --db %[2]d=PREFIX or --skip-db %[2]d", ring.Databases-1, e.DB)
 	}

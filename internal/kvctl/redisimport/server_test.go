@@ -81,6 +81,7 @@ func (s *server) talk(conn net.Conn) {
 		}
 		reply, goesOn := []byte("+OK\r\n"), true
 		switch name := commandName(args); {
+		case name == "PING":
 		case name == "EXEC":
 			reply, goesOn = s.answer(args, transaction[1:])
 			transaction = nil

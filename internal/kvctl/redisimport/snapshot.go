@@ -1,8 +1,11 @@
 package redisimport
 
 import (
+	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
+	"io"
 	"os"
 
 	"github.com/ringkv/ringkv/internal/kv/rdb"
@@ -40,8 +43,20 @@ func (s *snapshot) Each(f func(*rdb.Entry) error) error {
 		err = eachEntry(file, f)
 		s.writer = writerOf(file)
 	}
+	if err == nil {
+		err = checkEnd(io.MultiReader(bytes.NewReader(file.Rest()), unpacked))
+	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", s.path, err)
+	}
+	return nil
+}
+
+// checkEnd fails if data follows a snapshot. Padding is allowed, and the end mark that redis-cli --rdb leaves in a pipe.
+func checkEnd(rest io.Reader) error {
+	tail, _ := io.ReadAll(io.LimitReader(rest, 1<<20)) // the snapshot itself is complete
+	if tail = bytes.Trim(tail, "\x00\r\n "); len(tail) > markBytes || isSnapshot(tail) {
+		return errors.New("more data follows the end of the snapshot: if several files were concatenated, import them one at a time")
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ func effectOf(args [][]byte, db *int) (e effect) {
 		return effect{written: []place{t.to}, read: []place{t.from}}
 	}
 	switch {
-	case harmless[name]:
+	case harmless[name], name == "CLUSTER" && len(args) > 1 && command.Is(args[1], "SYNCSLOTS"): // the state of a slot migration
 		return e
 	case name == "SELECT" && len(args) == 2:
 		*db = int(parse(args[1]))

@@ -1,6 +1,7 @@
 package redisimport
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -33,8 +34,9 @@ const (
 type Writer struct {
 	routes *respcluster.Routes
 	answer func(key []byte, reply *respclient.Reply)
-	// resent, if set, is called instead of answer for a command that an earlier attempt may have executed.
-	resent  func(key, command []byte, reply *respclient.Reply)
+	// exists, if set, is called instead of answer for a SET NX or RESTORE that found its key. If retried is set, an earlier
+	// attempt may have created it.
+	exists  func(key, command []byte, retried bool)
 	ctx     context.Context
 	stop    context.CancelCauseFunc
 	batches chan *batch
@@ -167,8 +169,8 @@ func (w *Writer) write(l *links, b *batch) {
 }
 
 func (w *Writer) reply(b *batch, r *request, reply *respclient.Reply) {
-	if key := b.keys[r.key[0]:r.key[1]]; r.attempted && w.resent != nil {
-		w.resent(key, b.commands[r.from:r.to], reply)
+	if key := b.keys[r.key[0]:r.key[1]]; w.exists != nil && (reply.Null || bytes.HasPrefix(reply.Text, []byte("BUSYKEY"))) {
+		w.exists(key, b.commands[r.from:r.to], r.attempted)
 	} else {
 		w.answer(key, reply)
 	}

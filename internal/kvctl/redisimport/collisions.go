@@ -1,0 +1,87 @@
+package redisimport
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"hash/maphash"
+	"maps"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/rdb"
+)
+
+// With Rules.Prefixes, keys of several databases go into database 0, where two of them can get the same name.
+
+const collisionAdvice = "Choose prefixes with --db that keep the names apart"
+
+// namesakes returns the keys of other databases that would get the same name as a key.
+func (r *Rules) namesakes(db int, key []byte) (others []place) {
+	if len(r.Prefixes) == 0 || !r.isInFirst(db) {
+		return nil
+	}
+	prefixes := map[int]string{0: ""}
+	maps.Copy(prefixes, r.Prefixes)
+	name := append([]byte(prefixes[db]), key...)
+	for other, prefix := range prefixes {
+		if rest, ok := bytes.CutPrefix(name, []byte(prefix)); ok && other != db && !r.SkipDatabases[other] {
+			others = append(others, place{other, string(rest)})
+		}
+	}
+	return others
+}
+
+// collisions finds such pairs in a source. It keeps a 128-bit hash of each key that could be in one.
+type collisions struct {
+	seeds [2]maphash.Seed
+	seen  map[[2]uint64]struct{}
+	found Sample
+}
+
+func newCollisions() *collisions {
+	return &collisions{seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, seen: map[[2]uint64]struct{}{}}
+}
+
+func (c *collisions) hash(at place) [2]uint64 {
+	return [2]uint64{maphash.Comparable(c.seeds[0], at), maphash.Comparable(c.seeds[1], at)}
+}
+
+func (c *collisions) note(r *Rules, e *rdb.Entry) {
+	for _, other := range r.namesakes(e.DB, e.Key) {
+		if _, seen := c.seen[c.hash(other)]; seen {
+			c.found.add(func() string { return Describe(e) + " and " + describe(other.db, []byte(other.key)) })
+		}
+		c.seen[c.hash(place{e.DB, string(e.Key)})] = struct{}{}
+	}
+}
+
+func (c *collisions) misfits() []string {
+	if c.found.Count == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("name collisions between databases in %s. %s", &c.found, collisionAdvice)}
+}
+
+// existingNamesakes returns, by their name in the cluster, the namesakes of some changed keys that exist at the server.
+func (f *Follower) existingNamesakes(ctx context.Context, s *followed, db int, keys [][]byte) (map[string]string, error) {
+	rules, byDB := &f.Loader.Rules, map[int][][]byte{}
+	for _, key := range keys {
+		for _, other := range rules.namesakes(db, key) {
+			byDB[other.db] = append(byDB[other.db], []byte(other.key))
+		}
+	}
+	existing := map[string]string{}
+	note := func(e *rdb.Entry) error {
+		if e.Exists() && rules.judge(e, time.Now()) == taken {
+			existing[string(rules.appendName(nil, e))] = Describe(e)
+		}
+		return nil
+	}
+	for other, keys := range byDB {
+		// A database that the server lacks, such as any above 0 in a Redis Cluster, has no namesakes.
+		if err := f.readers.fetch(ctx, s.origin, other, keys, note, f.Loader.Flush); err != nil && !isSelectRefused(err) {
+			return nil, err
+		}
+	}
+	return existing, nil
+}

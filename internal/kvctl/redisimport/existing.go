@@ -1,0 +1,138 @@
+package redisimport
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"sync"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
+	"github.com/ringkv/ringkv/internal/respclient"
+)
+
+const (
+	// mostUncompared is how many existing keys are collected before they are compared.
+	mostUncompared = 20_000
+	// compareWithin is how long that may take. Hash fields that expire sooner are ignored.
+	compareWithin = time.Minute
+)
+
+// existingKeys compares the keys that were not written, because they exist in the cluster, with the source. An equal key has
+// arrived: an interrupted run or an earlier attempt of the same write created it.
+type existingKeys struct {
+	options respcluster.Options
+	// relative is set if the source's expiry times count from now, so that they differ from run to run.
+	relative bool
+
+	mu      sync.Mutex
+	pending map[string]*existingKey
+	reader  *Writer // nil until it is needed
+}
+
+// existingKey is what the source has for a key.
+type existingKey struct {
+	value    uint64 // its fingerprint
+	horizon  int64  // of the fingerprint
+	expireAt int64
+	retried  bool // an earlier attempt may have written it
+	differs  bool
+}
+
+func (x *existingKeys) add(name []byte, e *rdb.Entry, retried bool) {
+	horizon := time.Now().Add(compareWithin).UnixMilli()
+	k := &existingKey{value: fingerprint(e, horizon), horizon: horizon, expireAt: e.ExpireAt, retried: retried}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.pending == nil {
+		x.pending = map[string]*existingKey{}
+	}
+	x.pending[string(name)] = k
+}
+
+func (x *existingKeys) isFull() bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return len(x.pending) >= mostUncompared
+}
+
+// compare returns the keys that were added since the last call, with differs set. No key may be added meanwhile.
+func (x *existingKeys) compare(ctx context.Context) (_ map[string]*existingKey, err error) {
+	if len(x.pending) == 0 {
+		return nil, nil
+	}
+	if x.reader == nil {
+		if x.reader, err = NewWriter(ctx, x.options, x.answer); err != nil {
+			return nil, err
+		}
+	}
+	for name := range x.pending {
+		for _, question := range []string{"DUMP", "PEXPIRETIME"} {
+			add := func(dst []byte) []byte { return respclient.AppendCommand(dst, question, name) }
+			_ = x.reader.Write([]byte(name), add) // Flush returns the error
+		}
+	}
+	if err := x.reader.Flush(); err != nil {
+		return nil, err
+	}
+	compared := x.pending
+	x.pending = nil
+	return compared, nil
+}
+
+func (x *existingKeys) answer(name []byte, reply *respclient.Reply) {
+	k, equal := x.pending[string(name)], false
+	switch {
+	case reply.Null, reply.Kind == respclient.Integer && parse(reply.Text) == -2: // the key is gone
+		equal = k.expireAt != 0 && k.expireAt < time.Now().Add(clockSkew).UnixMilli()
+	case reply.Kind == respclient.Integer:
+		at := max(parse(reply.Text), 0)
+		equal = at == k.expireAt || x.relative && at != 0 && k.expireAt != 0
+	case reply.Kind == respclient.Bulk:
+		var stored rdb.Entry
+		stored.TakePayload(reply.Text)
+		equal = fingerprint(&stored, k.horizon) == k.value
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	k.differs = k.differs || !equal
+}
+
+func (x *existingKeys) close() error {
+	if x.reader == nil {
+		return nil
+	}
+	return x.reader.Close()
+}
+
+// entryOf returns the value and expiry time that a SET or RESTORE of the Loader writes.
+func entryOf(command []byte) (*rdb.Entry, error) {
+	args, err := (&commandReader{in: bufio.NewReaderSize(bytes.NewReader(command), 64)}).next()
+	if err != nil {
+		return nil, err
+	}
+	e := new(rdb.Entry)
+	if commandName(args) != "SET" {
+		e.ExpireAt = parse(args[2])
+		e.TakePayload(args[3])
+		return e, nil
+	}
+	if last := len(args) - 1; last > 3 {
+		e.ExpireAt = parse(args[last])
+	}
+	e.TakePayload(rdb.End(rdb.AppendString(rdb.Begin(nil, store.String, 1), args[2]), 0))
+	return e, nil
+}
+
+// hasRelativeExpiry reports whether a source may compute expiry times from the current time.
+func hasRelativeExpiry(s Source) bool {
+	switch s := s.(type) {
+	case *input:
+		return hasRelativeExpiry(s.Source)
+	case *textFile, *scanned:
+		return true
+	}
+	return false
+}
