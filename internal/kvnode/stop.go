@@ -38,7 +38,7 @@ func onlyHere(host string) bool {
 }
 
 // archiveTimeout limits each attempt to archive the log at shutdown.
-const archiveTimeout = 6 * time.Second
+const archiveTimeout = 10 * time.Second
 
 // archive uploads the writes that are not in the log archive yet, and reports whether that succeeded.
 func archive(n *node.Node, logger *slog.Logger) bool {

@@ -177,12 +177,10 @@ func (n *Node) shipLog(ctx context.Context, m *cluster.Map) error {
 	if quiet && a.repeated && !a.busy && n.clock.Monotonic()-a.spoken < wordEvery.Nanoseconds() {
 		return nil
 	}
-	select {
-	case <-time.After(n.timing.Proof()):
-	case <-ctx.Done():
-		return ctx.Err()
+	all, err := n.awaitProof(ctx, before)
+	if err != nil {
+		return err
 	}
-	all, _ := n.stands()
 	var led []upTo
 	for _, p := range slices.Sorted(maps.Keys(all)) {
 		if s := all[p]; s.ProvesLeaderAt(before[p], n.timing) {
@@ -197,6 +195,27 @@ func (n *Node) shipLog(ctx context.Context, m *cluster.Map) error {
 	}
 	a.applied, a.repeated = applied, quiet
 	return nil
+}
+
+// awaitProof returns the stands when every replica that led before has either proved that, or lost its leadership. A node that is
+// short of CPU skips ticks, so this can take longer than Timing.Proof.
+func (n *Node) awaitProof(ctx context.Context, before map[uint32]replica.Stand) (map[uint32]replica.Stand, error) {
+	giveUp := n.clock.Monotonic() + 5*n.timing.Proof().Nanoseconds() // one stuck replica must not hold up the others
+	for wait := n.timing.Proof(); ; wait = 2 * n.timing.Tick {
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+		all, _ := n.stands()
+		pending := false
+		for p, s := range all {
+			pending = pending || s.Term != 0 && s.Term == before[p].Term && !s.ProvesLeaderAt(before[p], n.timing)
+		}
+		if !pending || n.clock.Monotonic() >= giveUp {
+			return all, nil
+		}
+	}
 }
 
 // upTo says what is to be shipped of a partition that this node leads.
