@@ -122,9 +122,9 @@ func (a *archive) note(n *Node, err error) {
 	switch {
 	case complaint == a.complaint:
 	case err == nil:
-		n.logger.Info("the log is archived again")
+		n.logger.Info("log archiving resumed")
 	default:
-		n.logger.Error("the log is not archived; it is tried again, and kept on the volume until then", "error", complaint)
+		n.logger.Error("failed to archive the log; it stays on the volume until a retry succeeds", "error", complaint)
 	}
 	a.complaint = complaint
 	a.failing.Store(err != nil)
