@@ -183,7 +183,7 @@ var _ = Describe("Backups of a KVCluster", func() {
 		b.gone(ctx)
 		b.collectGarbage(ctx)
 		b.create(ctx, `{restore: {url: "s3://acme/shop", backup: later}}`)
-		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True DataFound")).To(ContainSubstring("which a restore does not replace"))
+		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True DataFound")).To(ContainSubstring("a restore does not overwrite it"))
 		Expect(b.pods(ctx)).To(BeEmpty())
 		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Restore = nil })
 		Expect(b.settles(ctx).Status.ClusterID).To(Equal(c.Status.ClusterID))

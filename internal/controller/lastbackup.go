@@ -46,7 +46,7 @@ func (r *Reconciler) backUpLast(ctx context.Context, s *scope, record *corev1.Co
 	var giveUp string
 	switch {
 	case larger != "":
-		giveUp = larger + " is being deleted, and the pods with it"
+		giveUp = larger + " is being deleted, along with the pods"
 	case s.statefulSet == nil || s.statefulSet.DeletionTimestamp != nil:
 		giveUp = "the StatefulSet was deleted first"
 	case s.before.ClusterID == "":
@@ -70,11 +70,11 @@ func (r *Reconciler) backUpLast(ctx context.Context, s *scope, record *corev1.Co
 	metav1.SetMetaDataAnnotation(&s.kvc.ObjectMeta, annotationLastBackup, outcome)
 	// With a lock: a stale cache may lack the outcome that an earlier pass recorded.
 	if err := r.Patch(ctx, s.kvc, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
-		return false, client.IgnoreNotFound(fmt.Errorf("note the last backup: %w", err))
+		return false, client.IgnoreNotFound(fmt.Errorf("record the final backup: %w", err))
 	}
 	switch {
 	case made != nil:
-		r.event(s, corev1.EventTypeNormal, "LastBackupMade", "Delete", "backup %s in %s has everything that was acknowledged before %s",
+		r.event(s, corev1.EventTypeNormal, "LastBackupMade", "Delete", "backup %s in %s contains all writes acknowledged before %s",
 			made.Name, s.kvc.Spec.Backup.URL, clockTime(made.Taken))
 	case larger != "":
 		// A terminating namespace accepts no new events, so only the operator's log can report this.
@@ -82,7 +82,7 @@ func (r *Reconciler) backUpLast(ctx context.Context, s *scope, record *corev1.Co
 			"backups", s.kvc.Spec.Backup.URL)
 	default:
 		r.event(s, corev1.EventTypeWarning, "LastBackupFailed", "Delete",
-			"the volumes stay, since no last backup was made: %s. A KVCluster of this name takes them up again", giveUp)
+			"the volumes are retained because no final backup was taken: %s. A new KVCluster with this name will reuse them", giveUp)
 	}
 	return true, nil
 }
@@ -150,7 +150,7 @@ func (r *Reconciler) lastBackup(ctx context.Context, s *scope) (made *cluster.Ba
 	case errors.Is(err, errBusy), waited < lastBackupBegins:
 		return nil, "", nil
 	case err == nil:
-		return nil, "the backups that were begun did not end well", nil
+		return nil, "all backup attempts failed", nil
 	}
 	return nil, err.Error(), nil
 }
@@ -163,7 +163,7 @@ func (r *Reconciler) keepBackup(ctx context.Context, kvc *v1alpha1.KVCluster, ma
 	case meta.IsNoMatchError(err), apierrors.IsForbidden(err): // definition or role are older
 		return nil
 	case client.IgnoreAlreadyExists(err) != nil:
-		return fmt.Errorf("make KVBackup %s: %w", b.Name, err)
+		return fmt.Errorf("create KVBackup %s: %w", b.Name, err)
 	}
 	if err != nil {
 		if err := r.Reader.Get(ctx, client.ObjectKeyFromObject(b), b); err != nil {

@@ -39,7 +39,9 @@ func (r *Reconciler) decideRestore(ctx context.Context, s *scope, one *plane, re
 			!begunWith(m, restoreWish(s.kvc)) {
 			s.undecided = true
 			return nil, &coordinator.Blocked{Reason: reasonDataFound, Message: fmt.Sprintf(
-				"an earlier KVCluster %s left its data, which a restore does not replace. To go on with that data, remove spec.restore. To restore, choose another name, or set storage.whenDeleted to Delete without backup.final, delete this KVCluster and make it again: that deletes the old data",
+				"data from an earlier KVCluster %s still exists, and a restore does not overwrite it. To use that data, remove spec.restore. "+
+					"To restore, choose another name, or delete the old data: set storage.whenDeleted to Delete without backup.final, "+
+					"then delete and recreate this KVCluster",
 				s.kvc.Name)}
 		}
 		return m.Restore, nil
@@ -57,13 +59,13 @@ func (r *Reconciler) decideRestore(ctx context.Context, s *scope, one *plane, re
 		}
 	}
 	if old := s.withoutBackups(); old != "" {
-		return nil, &coordinator.Blocked{Reason: reasonImageTooOld, Message: fmt.Sprintf("image %s cannot begin with a backup: name a newer one in spec.image", old)}
+		return nil, &coordinator.Blocked{Reason: reasonImageTooOld, Message: fmt.Sprintf("image %s does not support restoring from a backup: set spec.image to a newer image", old)}
 	}
 	wish := restoreWish(s.kvc)
 	for _, name := range s.podNames() {
 		if node, ok := s.heard[name]; ok && !honors(node, wish) {
 			return nil, &coordinator.Blocked{Reason: reasonImageTooOld, Message: fmt.Sprintf(
-				"image %s ignores spec.restore.cluster and ifNoBackup: name a newer one in spec.image", s.podNamed(name).Spec.Containers[0].Image)}
+				"image %s ignores spec.restore.cluster and ifNoBackup: set spec.image to a newer image", s.podNamed(name).Spec.Containers[0].Image)}
 		}
 	}
 	if last := one.sought; last == nil || last.wish != wish || last.found == nil && r.Clock().Sub(last.at) >= findAgain {
@@ -112,7 +114,7 @@ func (r *Reconciler) preview(ctx context.Context, s *scope, one *plane, why coor
 	s.heard = one.heard.all()
 	if err != nil {
 		s.skipStatus = true
-		return fmt.Errorf("look at the nodes: %w", err)
+		return fmt.Errorf("get the status of the nodes: %w", err)
 	}
 	s.plane = &coordinator.Result{
 		At: r.Clock(), Members: seen.Members, Health: seen.Health, RequeueAfter: time.Second,
@@ -195,9 +197,9 @@ func (s *scope) restoreStatus(one *plane, now time.Time) *v1alpha1.RestoreStatus
 // restoringMessage says how far a restore is.
 func (s situation) restoringMessage() string {
 	p := s.restoring
-	message := fmt.Sprintf("%d of %d nodes have all of backup %s, %d%% is read", p.nodes, len(s.pods), p.backup, p.percent)
+	message := fmt.Sprintf("%d of %d nodes have restored backup %s, %d%% read", p.nodes, len(s.pods), p.backup, p.percent)
 	if p.left > 0 {
 		message += ", about " + units.Duration(p.left) + " left"
 	}
-	return message + ". Clients are served when all have all of it"
+	return message + ". Clients are served once all nodes have finished"
 }

@@ -57,16 +57,16 @@ func stopGracefully(n *node.Node, redis *resp.Server, api *http.Server, logger *
 	archived := archive(n, logger)
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	logger.Info("stopping: leaders leave first")
+	logger.Info("stopping: transferring leadership")
 	if err := n.Drain(ctx); err != nil {
-		logger.Warn("stopping although this node still leads partitions", "error", err)
+		logger.Warn("stopping before leadership of all partitions was transferred", "error", err)
 	}
 	select {
 	case <-time.After(farewell):
 	case <-ctx.Done():
 	}
 	if err := errors.Join(redis.Shutdown(ctx), api.Shutdown(ctx)); err != nil {
-		logger.Warn("client connections were cut", "error", err)
+		logger.Warn("client connections were closed forcibly", "error", err)
 	}
 	// No other node will archive the partitions that could not be handed over.
 	if led, _ := n.Led(context.Background()); archived && len(led) > 0 {
