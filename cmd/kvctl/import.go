@@ -78,7 +78,8 @@ Existing keys in the cluster are not overwritten. If they differ from the source
 	flags.BoolVar(&f.keep, "keep-existing", false, "keep the keys that already exist in the cluster, and succeed even if they differ")
 	flags.StringArrayVar(&f.prefixes, "db", nil, "import a database into database 0 with a key prefix, such as 1=shop: (or 1= for no prefix)")
 	flags.IntSliceVar(&f.skipDBs, "skip-db", nil, "skip these databases")
-	flags.StringSliceVar(&f.skipTypes, "skip-types", nil, "skip these types: string, hash, list, set, zset, stream, module, array, function; or idmp for the producer IDs of streams")
+	flags.StringSliceVar(&f.skipTypes, "skip-types", nil,
+		"skip these types: string, hash, list, set, zset, stream, module, array, function; or idmp for the producer IDs of streams")
 	flags.BoolVar(&f.rules.SkipLong, "skip-long", false, "skip keys that contain a string larger than 64 MiB")
 	flags.BoolVar(&f.follow, "follow", false, "from a server: keep replicating changes after the snapshot")
 	flags.BoolVar(&f.cutOver, "cutover", false, "from a server: replicate until caught up, then pause its writes so that you can switch clients")
@@ -122,6 +123,10 @@ func (f *importFlags) parse() error {
 
 func (f *importFlags) run(cmd *cobra.Command, s *session, from string) error {
 	err := f.open(cmd, s, from)
+	if errors.Is(err, rdb.ErrUnknownType) {
+		return fmt.Errorf("%w. Nothing was written. Import from the running server with --scan instead, "+
+			"which reads the compact hashes of Redis 8.10 and lists the keys of any other unknown type", err)
+	}
 	if cmd.Context().Err() != nil {
 		return errors.New("interrupted: run the command again to resume")
 	}
@@ -177,10 +182,6 @@ func (f *importFlags) check(cmd *cobra.Command, from string, source redisimport.
 	done := showProgress(cmd.ErrOrStderr(), byteProgress("checking "+from, source))
 	found, err := redisimport.Check(cmd.Context(), source, &f.rules)
 	done()
-	if errors.Is(err, rdb.ErrUnknownType) {
-		return nil, fmt.Errorf("%w. Nothing was written. Import from the running server with --scan instead, "+
-			"which reads the compact hashes of Redis 8.10 and lists the keys of any other unknown type", err)
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -62,6 +62,8 @@ func (c *Cluster) findBackup(ctx context.Context) error {
 		case err == nil && !selects(wanted.Cluster, &found.Backup):
 			return fmt.Errorf("restore failed: the node selected backup %s, which does not belong to cluster %s; upgrade the nodes",
 				found.Restore.Backup, wanted.Cluster)
+		case isAmbiguous(err) && wanted.Cluster != "":
+			return fmt.Errorf("restore failed, and no cluster was created: %w: pass the cluster ID to --restore-cluster", err)
 		case isAmbiguous(err):
 			return fmt.Errorf("restore failed, and no cluster was created: %w: add --restore-cluster", err)
 		case err == nil:
