@@ -57,8 +57,8 @@ func TestWhatIsDumpedIsRestoredWhole(t *testing.T) {
 
 	for line, says := range map[string]string{
 		`{"key":"k","version":1}`:   "line 1 is not a dump record: it has no value",
-		"\n{\"page\":\"AQ\"}":       "line 2 says that there is more",
-		`{"page":"AQ"}`:             "line 1 says that there is more",
+		"\n{\"page\":\"AQ\"}":       "line 2 indicates more pages",
+		`{"page":"AQ"}`:             "line 1 indicates more pages",
 		`{"key":"k","type":"tree"}`: "line 1, key k: type is",
 		`{"key":"cart","type":"list","continued":true,"elements":[{"value":"a"}]}`: "the key holds a hash",
 	} {
