@@ -45,8 +45,8 @@ linters:
         - name: unexported-return
         - name: unreachable-code
     depguard:
-      # Which way the rooms of the project may look. A rule names a folder and denies everything of ours but
-      # what it allows, so a new room is out of reach until it is let in here. (Lax: the longer prefix wins.)
+      # Allowed import directions. Each rule covers a directory and denies every package of this module that it does not
+      # list, so a new package must be added here before others can import it. (In lax mode the longer prefix wins.)
       rules:
         api:
           list-mode: lax
@@ -54,7 +54,11 @@ linters:
           allow: [github.com/ringkv/ringkv/api]
           deny: &ours
             - pkg: github.com/ringkv/ringkv
-              desc: this room may not look there; the directions are in .golangci.yml
+              desc: this import is not allowed here; see the rules in .golangci.yml
+        formats:
+          list-mode: lax
+          files: ["**/internal/kv/formats/**"]
+          deny: *ours
         vfs:
           list-mode: lax
           files: ["**/internal/kv/vfs/**"]
@@ -117,6 +121,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/ring # what slot a key is in
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/vfs
+            - github.com/ringkv/ringkv/internal/kv/formats
           deny: *ours
         lua:
           list-mode: lax
@@ -138,6 +143,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/ring # what slot a key is in
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/vfs
+            - github.com/ringkv/ringkv/internal/kv/formats
           deny: *ours
         rdb:
           list-mode: lax
@@ -188,6 +194,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/vfs/golden
             - github.com/ringkv/ringkv/test/need
+            - github.com/ringkv/ringkv/internal/kv/formats
           deny: *ours
         notify:
           list-mode: lax
@@ -231,6 +238,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/types/streams # how clients wait for entries
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/internal/kv/wal
+            - github.com/ringkv/ringkv/internal/kv/formats
           deny: *ours
         transport:
           list-mode: lax
@@ -263,6 +271,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/internal/kv/wal
             - github.com/ringkv/ringkv/test/need
+            - github.com/ringkv/ringkv/internal/kv/formats
           deny: *ours
         resp:
           list-mode: lax
@@ -285,6 +294,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/internal/respclient # to whom keys migrate
             - github.com/ringkv/ringkv/test/need
+            - github.com/ringkv/ringkv/internal/kv/formats
           deny: *ours
         rpc:
           list-mode: lax
@@ -309,6 +319,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/transport # a third opens a peer port
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/test/need
+            - github.com/ringkv/ringkv/internal/kv/formats
           deny: *ours
         coordinator:
           list-mode: lax
@@ -319,6 +330,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/internal/units
+            - github.com/ringkv/ringkv/internal/kv/formats
           deny: *ours
         controller:
           list-mode: lax
@@ -336,6 +348,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/ring # which databases are whole
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/test/need
+            - github.com/ringkv/ringkv/internal/kv/formats
           deny: *ours
         pki:
           list-mode: lax
@@ -389,6 +402,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/ring # what slot a key is in
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/test/need
+            - github.com/ringkv/ringkv/internal/kv/formats
           deny: *ours
         target:
           list-mode: lax
@@ -521,6 +535,7 @@ linters:
             - github.com/ringkv/ringkv/client
             - github.com/ringkv/ringkv/api/kv
             - github.com/ringkv/ringkv/internal/kv/ring
+            - github.com/ringkv/ringkv/internal/kv/formats
           deny: *ours
         data-path-without-kubernetes:
           list-mode: lax

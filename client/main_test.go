@@ -18,7 +18,7 @@ import (
 
 	"github.com/ringkv/ringkv/client"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/rpc"
 	"github.com/ringkv/ringkv/internal/kv/vfs"
@@ -76,7 +76,7 @@ func startCluster(nodes int) ([]*member, func()) {
 	members := make([]*member, nodes)
 	description := &cluster.Map{
 		ClusterID: cluster.NewClusterID(), Epoch: 1, Revision: 1, Partitions: 8, VirtualNodes: 16,
-		ReplicationFactor: min(nodes, 3), Settings: cluster.DefaultSettings(), BatchFormat: command.LatestFormat,
+		ReplicationFactor: min(nodes, 3), Settings: cluster.DefaultSettings(), BatchFormat: formats.Latest,
 	}
 	for i := range members {
 		m := &member{peer: must(net.Listen("tcp", "127.0.0.1:0")), api: must(net.Listen("tcp", "127.0.0.1:0"))}

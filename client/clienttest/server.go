@@ -19,7 +19,7 @@ import (
 
 	"github.com/ringkv/ringkv/client"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/rpc"
@@ -80,7 +80,7 @@ func NewServer(t testing.TB) *Server {
 func alone(n *node.Node, address string) *cluster.Map {
 	m := &cluster.Map{
 		ClusterID: cluster.NewClusterID(), Epoch: 1, Revision: 1, Partitions: partitions, VirtualNodes: 1, ReplicationFactor: 1,
-		Settings: cluster.DefaultSettings(), BatchFormat: command.LatestFormat,
+		Settings: cluster.DefaultSettings(), BatchFormat: formats.Latest,
 		Members: []cluster.Member{{ID: n.ID(), State: cluster.MemberActive, PeerAddress: address, HTTPAddress: address}},
 	}
 	for range partitions {

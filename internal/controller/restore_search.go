@@ -12,14 +12,12 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
 // findAgain is how long after a failure the backup is looked for again.
 const findAgain = 30 * time.Second
-
-// selectingFormat is the batch format of the first build that honors RestoreWish.Cluster and IfExists. Older ones ignore them.
-const selectingFormat = 5
 
 // mostCandidates bounds status.restore.candidates.
 const mostCandidates = 50
@@ -51,7 +49,7 @@ func restoreWish(kvc *v1alpha1.KVCluster) cluster.RestoreWish {
 
 // honors tells whether a node's build does all that a wish asks for.
 func honors(node cluster.NodeStatus, wish cluster.RestoreWish) bool {
-	return wish.Cluster == "" || node.BatchFormat >= selectingFormat
+	return wish.Cluster == "" || node.BatchFormat >= formats.RestoreSelection
 }
 
 // find has one of the empty nodes look for the backup. A search that takes longer than the call continues in the node, and the next

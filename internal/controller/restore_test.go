@@ -15,6 +15,7 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
 func (b *bench) statefulSet(ctx context.Context) *appsv1.StatefulSet {
@@ -28,7 +29,9 @@ var _ = Describe("A restore", func() {
 	var b *bench
 	BeforeEach(func(ctx context.Context) {
 		b = newBench(ctx)
-		b.kube.inside(func(k *fakeKube) { k.batchFormat, k.backups.settings = selectingFormat, map[string]cluster.Backups{} })
+		b.kube.inside(func(k *fakeKube) {
+			k.batchFormat, k.backups.settings = formats.RestoreSelection, map[string]cluster.Backups{}
+		})
 		Expect(api.Create(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: b.ns, Name: "bucket"}})).To(Succeed())
 	})
 	const place = `url: "s3://acme/shop", secretName: bucket`

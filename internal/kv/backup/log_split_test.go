@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/vfs/golden"
 )
@@ -68,7 +69,7 @@ func (h *history) shipEntries(partition uint32, first uint64, began int, entries
 	s.Begin(partition, first)
 	for i, args := range entries {
 		batch := command.AppendCommand(command.AppendBatchHeader(nil, 1, uint64(i), second(began+i).UnixMilli()), args)
-		command.SetFormat(batch, command.LatestFormat)
+		command.SetFormat(batch, formats.Latest)
 		require.NoError(h.t, s.Add(first+uint64(i), batch))
 	}
 	require.NoError(h.t, s.End(first+uint64(len(entries))-1, 1, at(second(9))))

@@ -16,6 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/store"
 	"github.com/ringkv/ringkv/internal/kv/vfs/golden"
 )
@@ -54,7 +55,7 @@ func (h *history) write(seconds int) {
 			for range h.random.IntN(4) + 1 {
 				batch = command.AppendCommand(batch, h.anyWrite())
 			}
-			command.SetFormat(batch, command.LatestFormat)
+			command.SetFormat(batch, formats.Latest)
 			h.batches[i] = append(h.batches[i], batch)
 			r.batch = batch
 			require.NoError(h.t, r.apply())

@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
@@ -49,9 +49,9 @@ func BeginRestore(ctx context.Context, place bucket.Bucket, first *cluster.Map, 
 	if err != nil {
 		return nil, err
 	}
-	if m.BatchFormat > command.LatestFormat {
+	if m.BatchFormat > formats.Latest {
 		return nil, tooNew(name, m.Version, fmt.Sprintf("its log has format %d, and this version supports up to %d",
-			m.BatchFormat, command.LatestFormat))
+			m.BatchFormat, formats.Latest))
 	}
 	r := &Restoring{past: OpenPast(place, m, first.Restore.Until, dir), manifest: m, restore: *first.Restore, partitions: first.Partitions, databases: first.Databases}
 	r.slots, r.old = ring.Divide(first.Partitions, nil), m.Division()

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
 // The batch is what one log entry carries: commands that one leader proposed
@@ -18,13 +20,7 @@ import (
 // The batch ends with its payload. All formats are alike; a later one has commands that
 // builds do not know which read up to an earlier one. So they stop before it, where they
 // would otherwise go on without what the others did.
-const (
-	// LatestFormat is the highest format of batches that this build reads. Who adds a
-	// command, or an option to one, raises it (see docs/inside/log-format.md).
-	LatestFormat = 5
-
-	batchHeader = 1 + 8 + 8 + 8
-)
+const batchHeader = 1 + 8 + 8 + 8
 
 // ErrBadBatch is wrapped by errors that mean that a payload is no batch.
 var ErrBadBatch = errors.New("malformed command batch")
@@ -93,11 +89,11 @@ type Batch struct {
 // DecodeBatch checks a whole payload and returns its batch, which aliases it.
 // Errors wrap ErrBadBatch or ErrLaterFormat.
 func DecodeBatch(payload []byte) (Batch, error) {
-	if len(payload) == 0 || payload[0] <= LatestFormat && len(payload) < batchHeader {
+	if len(payload) == 0 || payload[0] <= formats.Latest && len(payload) < batchHeader {
 		return Batch{}, fmt.Errorf("%d bytes, but the header needs %d: %w", len(payload), batchHeader, ErrBadBatch)
 	}
-	if payload[0] > LatestFormat {
-		return Batch{}, fmt.Errorf("batch has format %d, but this version supports up to %d: %w", payload[0], LatestFormat, ErrLaterFormat)
+	if payload[0] > formats.Latest {
+		return Batch{}, fmt.Errorf("batch has format %d, but this version supports up to %d: %w", payload[0], formats.Latest, ErrLaterFormat)
 	}
 	if payload[0] == 0 {
 		return Batch{}, fmt.Errorf("format %d: %w", payload[0], ErrBadBatch)

@@ -10,6 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/operations"
 )
 
@@ -74,23 +75,23 @@ func TestABatchNeedsTheFormatOfItsCommands(t *testing.T) {
 	needed := func(spec *command.Spec, args [][]byte) int { return spec.NeededFormat(args) }
 	require.Equal(t, 2, needed(operations.SetUsers(0, 1, nil)))
 	newer := catalog.Commands.Lookup([]byte("append"))
-	newer.Format = command.LatestFormat + 1
+	newer.Format = formats.Latest + 1
 	defer func() { newer.Format = 0 }()
 	tx := new(command.Transaction)
 	tx.Add(catalog.Commands.Lookup([]byte("set")), catalogtest.Args("SET k v"), 2)
 	require.Equal(t, 1, needed(tx.Command(nil)))
 	tx.Add(newer, catalogtest.Args("APPEND k v"), 2)
-	require.Equal(t, command.LatestFormat+1, needed(tx.Command(nil)))
+	require.Equal(t, formats.Latest+1, needed(tx.Command(nil)))
 }
 
 func TestBatchesOfLaterFormatsAreLeftToLaterBuilds(t *testing.T) {
 	batch := command.AppendCommand(command.AppendBatchHeader(nil, 1, 2, 3), catalogtest.Args("SET k v"))
-	for format := 1; format <= command.LatestFormat; format++ {
+	for format := 1; format <= formats.Latest; format++ {
 		command.SetFormat(batch, format)
 		_, err := command.DecodeBatch(batch)
 		require.NoError(t, err)
 	}
-	command.SetFormat(batch, command.LatestFormat+1)
+	command.SetFormat(batch, formats.Latest+1)
 	_, err := command.DecodeBatch(batch)
 	require.ErrorIs(t, err, command.ErrLaterFormat)
 	command.SetFormat(batch, 0)

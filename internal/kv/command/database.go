@@ -4,6 +4,7 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
@@ -82,7 +83,7 @@ var (
 
 func insideSpec(name string, flags Flags) *Spec {
 	return &Spec{
-		Name: name, Arity: -3, Format: 4,
+		Name: name, Arity: -3, Format: formats.Databases,
 		Flags: flags | Internal | WholeDatabase, Scope: Key, KeySpecs: OneKey(KeyRW),
 		Run: runInside,
 	}
@@ -141,7 +142,7 @@ func runInside(c *Context, args [][]byte, r *Reply) {
 
 // moving is RINGKV.MOVE source destination, with stored names.
 var moving = &Spec{
-	Name: "ringkv.move", Arity: 3, Format: 4,
+	Name: "ringkv.move", Arity: 3, Format: formats.Databases,
 	Flags: Write | Internal, Scope: Key, KeySpecs: SourceAndDestination(KeyRW|KeyAccess|KeyDelete, KeyOW|KeyInsert),
 	Run: func(c *Context, args [][]byte, r *Reply) {
 		if !c.Item(args[1]).Exists() || c.Item(args[2]).Exists() {

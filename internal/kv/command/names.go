@@ -1,6 +1,10 @@
 package command
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/ringkv/ringkv/internal/kv/formats"
+)
 
 // A batch names the writes that other nodes have forwarded, so that all replicas can tell what became of
 // one when the leader that had it is gone. The names are its first command:
@@ -15,7 +19,7 @@ import "encoding/binary"
 // The place is that of the write among the other commands of the batch.
 
 var namesSpec = &Spec{
-	Name: "ringkv.names", Arity: 2, Format: 4, Flags: Write | Internal, Scope: OnePartition,
+	Name: "ringkv.names", Arity: 2, Format: formats.RequestIDs, Flags: Write | Internal, Scope: OnePartition,
 	Run: func(_ *Context, _ [][]byte, r *Reply) { r.OK() },
 }
 

@@ -1,6 +1,10 @@
 package command
 
-import "strconv"
+import (
+	"strconv"
+
+	"github.com/ringkv/ringkv/internal/kv/formats"
+)
 
 // What keys hold is brought together for calls that need it in one place:
 //
@@ -14,7 +18,7 @@ var errGathered = "ERR these keys are in different partitions and their values e
 	" MiB in total: give the keys the same {hash tag}, or use a single-partition database (SELECT 1)"
 
 var packSpec = &Spec{
-	Name: "ringkv.pack", Arity: -2, Format: 4, Flags: ReadOnly | Internal | Inner, Scope: Keys, KeySpecs: AllKeys(1, KeyRO), Merge: MergeConcat,
+	Name: "ringkv.pack", Arity: -2, Format: formats.Transactions, Flags: ReadOnly | Internal | Inner, Scope: Keys, KeySpecs: AllKeys(1, KeyRO), Merge: MergeConcat,
 	Run: func(c *Context, args [][]byte, r *Reply) {
 		// Expiry is judged here and now. The commands run with the time at which their transaction began, which may be earlier.
 		bytes, live := int64(0), make([][]byte, 0, len(args)-1)
@@ -34,7 +38,7 @@ var packSpec = &Spec{
 }
 
 var putSpec = &Spec{
-	Name: "ringkv.put", Arity: -3, Format: 4, Flags: Write | DenyOOM | Internal | Inner, Scope: Key,
+	Name: "ringkv.put", Arity: -3, Format: formats.Transactions, Flags: Write | DenyOOM | Internal | Inner, Scope: Key,
 	KeySpecs: []KeySpec{{Flags: KeyOW | KeyUpdate, Begin: 2, Last: -1, Step: 1}},
 	Run: func(c *Context, args [][]byte, r *Reply) {
 		revision := c.Store.Revision()

@@ -3,6 +3,7 @@ package command
 import (
 	"strconv"
 
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
@@ -18,7 +19,7 @@ type SplitOff struct {
 }
 
 var splitSpec = &Spec{
-	Name: "ringkv.split", Arity: 3, Format: SplitFormat, Flags: Write | Internal, Scope: OnePartition,
+	Name: "ringkv.split", Arity: 3, Format: formats.Splits, Flags: Write | Internal, Scope: OnePartition,
 	Run: func(c *Context, args [][]byte, r *Reply) {
 		into, err := strconv.ParseUint(string(args[1]), 10, 32)
 		splits, err2 := strconv.Atoi(string(args[2]))
@@ -30,9 +31,6 @@ var splitSpec = &Spec{
 		r.OK()
 	},
 }
-
-// SplitFormat is the first batch format in which partitions can split.
-const SplitFormat = 4
 
 // Splitting has the command by which a partition is split.
 var Splitting = []*Spec{splitSpec}

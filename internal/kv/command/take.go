@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
@@ -31,7 +32,7 @@ func TakeArgs(id uint64, c *Call) [][]byte {
 var Taking = []*Spec{takeSpec, lookForList, lookForSortedSet, namesSpec}
 
 var takeSpec = &Spec{
-	Name: "ringkv.take", Arity: -4, Format: 3, Flags: Write | Internal, Scope: Key, KeySpecs: AllKeys(3, KeyRW),
+	Name: "ringkv.take", Arity: -4, Format: formats.Collections, Flags: Write | Internal, Scope: Key, KeySpecs: AllKeys(3, KeyRW),
 	Run: take, Program: taken,
 }
 
@@ -78,7 +79,7 @@ var (
 // lookSpec makes a command that looks at a key, as a write because it waits among those.
 func lookSpec(name string, kind store.Kind) *Spec {
 	return &Spec{
-		Name: name, Arity: 2, Format: 3, Flags: Write | Internal, Scope: Key, KeySpecs: OneKey(KeyRO),
+		Name: name, Arity: 2, Format: formats.Collections, Flags: Write | Internal, Scope: Key, KeySpecs: OneKey(KeyRO),
 		Awaits: kind, Wait: func([][]byte) time.Duration { return math.MaxInt64 },
 		Run: func(c *Context, args [][]byte, r *Reply) {
 			if it := c.Item(args[1]); it.Exists() && it.Kind == kind {

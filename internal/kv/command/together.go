@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
@@ -93,15 +94,15 @@ func stepSpec(name string, step Step, flags Flags, run func(*Context, [][]byte, 
 		key = KeyRO
 	}
 	return &Spec{
-		Name: name, Arity: -4, Format: 4, Step: step, Flags: flags | Write | Internal | Inner, Scope: Key,
+		Name: name, Arity: -4, Format: formats.Transactions, Step: step, Flags: flags | Write | Internal | Inner, Scope: Key,
 		KeySpecs: []KeySpec{{Flags: key, Begin: 4, Last: -1, Step: 1}}, Run: run,
 		Program: func(args [][]byte) (Batch, bool) { return commandsOf(args[2:]) },
 	}
 }
 
-var settleSpec = &Spec{Name: "ringkv.settle", Arity: 2, Format: 4, Step: StepSettle, Flags: Write | Internal | Errand, Scope: OnePartition, Run: settle}
+var settleSpec = &Spec{Name: "ringkv.settle", Arity: 2, Format: formats.Transactions, Step: StepSettle, Flags: Write | Internal | Errand, Scope: OnePartition, Run: settle}
 
-var forgetSpec = &Spec{Name: "ringkv.forget", Arity: -3, Format: 4, Flags: Write | Internal | Errand, Scope: OnePartition, Run: forget}
+var forgetSpec = &Spec{Name: "ringkv.forget", Arity: -3, Format: formats.Transactions, Flags: Write | Internal | Errand, Scope: OnePartition, Run: forget}
 
 // Together are the commands of transactions over several partitions.
 var Together = []*Spec{

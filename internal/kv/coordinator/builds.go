@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
@@ -55,16 +56,13 @@ func (p *planner) isTooOld(n *node) bool {
 	return true
 }
 
-// databasesFormat is that of builds that know which databases a map calls whole.
-const databasesFormat = 4
-
 // knowDatabases tells whether all nodes of a first map put keys where it says, and if not, says who does not.
 func (p *planner) knowDatabases(first *cluster.Map) bool {
 	if first.Databases == ring.Spread {
 		return true
 	}
 	for _, member := range first.Members {
-		if n := p.nodes[member.ID]; n.status.BatchFormat < databasesFormat {
+		if n := p.nodes[member.ID]; n.status.BatchFormat < formats.Databases {
 			p.block(ReasonBuildTooOld, "%s runs kvnode %s, which does not support a single-partition database 0: upgrade it",
 				n.seat.Name, n.status.Version)
 			return false

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
@@ -17,9 +18,6 @@ import (
 //
 // The new partition begins on the same nodes, and moves like any other. Until its parent has split it
 // exists in name only. Partitions never become fewer.
-
-// splitFormat is that of builds that can split partitions.
-const splitFormat = 4
 
 // leadsAtLeast is how many partitions each node should lead where they divide the work: with fewer, one of them
 // more or less makes too much of a difference. With more, writes share fewer entries of the log.
@@ -127,7 +125,7 @@ func (p *planner) splitsWait() string {
 }
 
 func (p *planner) knowsSplits(m *cluster.Map) bool {
-	return !p.limits.Undivided && (m.Format() >= splitFormat || p.spec.MinPartitions > 0)
+	return !p.limits.Undivided && (m.Format() >= formats.Splits || p.spec.MinPartitions > 0)
 }
 
 // absent names a member that does not answer, or is about to stop; empty if there is none.

@@ -14,7 +14,7 @@ import (
 var goldenFiles = map[Dialect]string{Legacy: "testdata/golden.txt", Standard: "testdata/golden-standard.txt"}
 
 // Replicas of different builds run the same scripts, so results and steps are those of the first build, for
-// ever. Who has to change them adds a format to the log (command.LatestFormat), and keeps what is here for
+// ever. Who has to change them adds a format to the log (formats.Latest), and keeps what is here for
 // older entries. New scripts are added at the end; WRITE_GOLDEN=1 writes their results.
 func TestScriptsGiveWhatTheyAlwaysGave(t *testing.T) {
 	for d, file := range goldenFiles {

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/wal"
@@ -25,7 +25,7 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 		ClusterAddress: n.opts.ClusterAddress, ClusterTLSAddress: n.opts.ClusterTLSAddress, OutsideAddress: n.opts.OutsideAddress,
 		HTTPAddress: n.opts.HTTPAddress, MetricsAddress: n.opts.MetricsAddress,
 		MemoryUsed: uint64(n.admission.ledger.Usage().Live), MemoryLimit: n.MemoryLimit(),
-		Draining: n.draining.Load(), BatchFormat: command.LatestFormat, UsersRevision: n.Users().Revision(),
+		Draining: n.draining.Load(), BatchFormat: formats.Latest, UsersRevision: n.Users().Revision(),
 		RequiresLogin: n.opts.RequireLogin, Load: n.heat.loadNow(n.clock.Monotonic()),
 	}
 	if v := n.view.Load(); v != nil {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/capacity"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
@@ -69,7 +70,7 @@ func TestOverwritesAreNeverRefused(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newSeat(t, "n1")
 			m := testMap([]*seat{s}, 1, 1)
-			m.BatchFormat = command.LatestFormat
+			m.BatchFormat = formats.Latest
 			m.Settings.CompactionBytes = mib // snapshots all the time
 			publish(t, m, s)
 			waitReady(t, s)

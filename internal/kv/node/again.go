@@ -8,9 +8,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/transport"
 )
 
-// namesFormat is that of batches since which the log names forwarded writes, so that they can be sent again when
-// a leader is gone: see replica.Sent.
-const namesFormat = 4
 
 // address has a request say for which leader its write is meant, and what it was sent as before.
 func (n *Node) address(term uint64, c *replica.Request, request *transport.ForwardRequest) {

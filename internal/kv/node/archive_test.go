@@ -11,6 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
@@ -27,7 +28,7 @@ func TestTheArchivedLogLeadsToTheStateOfTheCopies(t *testing.T) {
 		seats[i].start()
 	}
 	m := testMap(seats, 4, 3)
-	m.BatchFormat = command.LatestFormat
+	m.BatchFormat = formats.Latest
 	m.Settings.Backups = cluster.Backups{Place: place, LogSeconds: 1}
 	publish(t, m, seats...)
 	waitReady(t, seats...)
@@ -95,7 +96,7 @@ func TestNoRecoveryPointIsInsideAFlush(t *testing.T) {
 	s.openBackups = openFolder
 	s.start()
 	m := testMap([]*seat{s}, 4, 1)
-	m.BatchFormat = command.LatestFormat
+	m.BatchFormat = formats.Latest
 	m.Settings.Backups = cluster.Backups{Place: place, LogSeconds: 1}
 	publish(t, m, s)
 	waitReady(t, s)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
@@ -35,7 +36,7 @@ func (n *Node) newView(m *cluster.Map, last *view) *view {
 	v := &view{m: m, closed: m.Restore != nil && !m.Restore.Finished, router: command.Router{
 		Partitions: uint32(m.Count()),
 		Databases:  m.Databases,
-		Spreads:    m.Format() >= togetherFormat,
+		Spreads:    m.Format() >= formats.Transactions,
 		Slot:       ring.Slot,
 		Partition:  func(slot uint16) uint32 { return ring.Partition(slot, m.Partitions) },
 	}}

@@ -9,18 +9,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/transport"
 )
-
-// revisionsFormat is that of batches since which builds reply with revisions when they are asked.
-const revisionsFormat = 4
-
-// orderedFormat is the first batch format whose nodes know ForwardRequest.Ordered.
-const orderedFormat = 5
-
-// readSetFormat is the batch format since which builds accept, with the revisions, the keys that scripts have read.
-const readSetFormat = 5
 
 // remoteOrigin marks a request that another node forwarded.
 type remoteOrigin struct {
@@ -63,14 +55,14 @@ func (n *Node) forward(leads *cluster.Leadership, c *replica.Request) {
 	id, to, format := n.forwards.number(), leads.Leader.Node, n.view.Load().m.Format()
 	request := transport.ForwardRequest{
 		ID: id, Partition: c.Partition, Write: c.IsWrite(), ReadAny: c.Call.ReadAny, First: own.first, Proto: c.Call.Out.Proto, Splits: c.Call.Splits,
-		Revisions: (c.Call.Witness != nil || c.Call.Ordered && !c.IsWrite()) && format >= revisionsFormat,
-		Ordered:   c.Call.Ordered && c.IsWrite() && format >= orderedFormat,
+		Revisions: (c.Call.Witness != nil || c.Call.Ordered && !c.IsWrite()) && format >= formats.Revisions,
+		Ordered:   c.Call.Ordered && c.IsWrite() && format >= formats.OrderedPipelines,
 		TimeoutMs: uint32(min(left.Milliseconds(), math.MaxUint32)), Args: args,
 	}
-	if c.IsWrite() && c.Wait == nil && !isErrand(c) && format >= namesFormat {
+	if c.IsWrite() && c.Wait == nil && !isErrand(c) && format >= formats.RequestIDs {
 		n.address(leads.Term, c, &request)
 	}
-	if format >= replyLimitFormat {
+	if format >= formats.ReplyLimits {
 		request.ReplyLimit = uint32(c.Call.ForwardLimit())
 	}
 	n.forwards.put(id, forwarded{request: c, to: to})
@@ -115,7 +107,7 @@ func (n *Node) Forward(from cluster.NodeID, req *transport.ForwardRequest) {
 	}
 	if req.Revisions {
 		c.Call.Witness = &a.record
-		if v.m.Format() >= readSetFormat && spec.RunsUndeclaredScript(req.Args) {
+		if v.m.Format() >= formats.ReadSets && spec.RunsUndeclaredScript(req.Args) {
 			a.record.Reads = new(command.ReadSet)
 		}
 	}

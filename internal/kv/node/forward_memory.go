@@ -11,8 +11,6 @@ import (
 // A forwarded read carries the longest reply that its sender has memory for. If the reply is longer, or the leader has no
 // memory for it, the leader answers with its size alone, and the sender asks again when it has reserved that much.
 
-// replyLimitFormat is the batch format since which nodes know ForwardRequest.ReplyLimit and ForwardDeferred.
-const replyLimitFormat = 5
 
 const (
 	// queuedReplyBytes is how much memory the replies to other nodes may hold before long ones are deferred. It keeps the

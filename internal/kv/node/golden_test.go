@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/operations"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
@@ -131,7 +131,7 @@ func goldenVolume(t *testing.T) []byte {
 	s.log = smallLog
 	s.start()
 	m := testMap([]*seat{s}, 4, 1)
-	m.Settings.CompactionOperations, m.BatchFormat = 60, command.LatestFormat
+	m.Settings.CompactionOperations, m.BatchFormat = 60, formats.Latest
 	publish(t, m, s)
 	waitReady(t, s)
 	s.changeUsers(setUser("golden", "on", ">golden password", "~*", "+@all"))

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
 // TestMemoryThatWasFreedCanBeUsedAtOnce, and what a command has claimed is free when it
@@ -54,7 +55,7 @@ func TestLibrariesCanBeDeletedFromAFullNode(t *testing.T) {
 	t.Parallel()
 	s := newSeat(t, "n1")
 	m := testMap([]*seat{s}, 4, 1)
-	m.BatchFormat = command.LatestFormat
+	m.BatchFormat = formats.Latest
 	publish(t, m, s)
 	waitReady(t, s)
 	require.Equal(t, "+OK\r\n", s.do("SET", "k", "v"))

@@ -2,6 +2,7 @@ package node
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
@@ -42,11 +43,11 @@ func (t *Placement) Partition(key []byte) uint32 {
 }
 
 // Spreads tells whether writes of keys in several partitions can be atomic: all nodes have to know how.
-func (t *Placement) Spreads() bool { return t.Map.Format() >= togetherFormat }
+func (t *Placement) Spreads() bool { return t.Map.Format() >= formats.Transactions }
 
 // Databases returns how many databases can be used: all nodes have to know those above 0.
 func (t *Placement) Databases() int {
-	if t.Map.Format() < togetherFormat {
+	if t.Map.Format() < formats.Transactions {
 		return 1
 	}
 	return ring.Databases

@@ -18,7 +18,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
 // kept is a backup in a folder, and what a client of the cluster saw when it was made.
@@ -34,7 +34,7 @@ var openFolder = func(p cluster.BackupPlace) (bucket.Bucket, error) { return bac
 func keep(t *testing.T, partitions int) *kept {
 	s := newSeat(t, "old")
 	m := testMap([]*seat{s}, partitions, 1)
-	m.BatchFormat = command.LatestFormat
+	m.BatchFormat = formats.Latest
 	publish(t, m, s)
 	waitReady(t, s)
 	s.changeUsers(cluster.ChangeUsers{Mode: cluster.AccessRequired, Set: []cluster.SetUser{
@@ -87,7 +87,7 @@ func (k *kept) restoringSeats(t *testing.T, nodes, partitions int, open func(clu
 		seats = append(seats, s)
 	}
 	m := testMap(seats, partitions, min(nodes, 3))
-	m.BatchFormat, m.Restore = command.LatestFormat, &k.restore
+	m.BatchFormat, m.Restore = formats.Latest, &k.restore
 	return seats, m
 }
 

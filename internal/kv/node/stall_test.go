@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
@@ -27,7 +28,7 @@ func TestALongCommandCausesNoElectionAndFailsNoCall(t *testing.T) {
 				seats[i].start()
 			}
 			m := testMap(seats, 1, 3)
-			m.BatchFormat = command.LatestFormat
+			m.BatchFormat = formats.Latest
 			publish(t, m, seats...)
 			waitReady(t, seats...)
 			require.Eventually(t, func() bool { return seats[0].do("SET", "k", "v") == "+OK\r\n" }, patience, retryAfter)

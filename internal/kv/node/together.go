@@ -13,8 +13,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// togetherFormat is that of the log since which all nodes know transactions over several partitions.
-const togetherFormat = 4
 
 // clearingTime is for how long a node tries to clear away what is left of a transaction. Then others do it.
 const clearingTime = 2 * time.Second

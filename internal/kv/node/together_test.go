@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
@@ -23,7 +24,7 @@ func startSpreading(t testing.TB, nodes, partitions, rf int) []*seat {
 		seats[i] = newSeat(t, fmt.Sprintf("n%d", i+1))
 	}
 	m := testMap(seats, partitions, rf)
-	m.BatchFormat = command.LatestFormat
+	m.BatchFormat = formats.Latest
 	publish(t, m, seats...)
 	waitReady(t, seats...)
 	return seats

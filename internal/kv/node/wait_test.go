@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
 // startNewest starts a cluster in which all commands of this build can be used.
@@ -20,7 +21,7 @@ func startNewest(t testing.TB, nodes, partitions, rf int) []*seat {
 		seats[i] = newSeat(t, fmt.Sprintf("n%d", i+1))
 	}
 	m := testMap(seats, partitions, rf)
-	m.BatchFormat = command.LatestFormat
+	m.BatchFormat = formats.Latest
 	publish(t, m, seats...)
 	waitReady(t, seats...)
 	return seats

@@ -2,6 +2,7 @@ package operations
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
@@ -20,7 +21,7 @@ func SetSetting(name, value string) (*command.Spec, [][]byte) {
 
 // RINGKV.SETTING name value
 var setSettingSpec = &command.Spec{
-	Name: "ringkv.setting", Arity: 3, Format: 4,
+	Name: "ringkv.setting", Arity: 3, Format: formats.Settings,
 	Flags: command.Write | command.Internal, Scope: command.Partitions, Merge: command.MergeOK,
 	Run: func(c *command.Context, args [][]byte, r *command.Reply) {
 		name, value := args[1], args[2]
@@ -43,7 +44,7 @@ func GetSettings() (*command.Spec, [][]byte) {
 
 // RINGKV.SETTINGS: the names and values of all stored settings, alternating.
 var getSettingsSpec = &command.Spec{
-	Name: "ringkv.settings", Arity: 1, Format: 5,
+	Name: "ringkv.settings", Arity: 1, Format: formats.SettingsList,
 	Flags: command.ReadOnly | command.Internal, Scope: command.Key,
 	Run: func(c *command.Context, _ [][]byte, r *command.Reply) {
 		r.Array(2 * c.Store.Documents(store.Settings))

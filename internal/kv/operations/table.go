@@ -4,6 +4,7 @@ package operations
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
 // Commands are what the HTTP and gRPC API is made of, and what nodes ask each other. Redis clients
@@ -30,19 +31,19 @@ var (
 	deleteOnceSpec = writing(command.Spec{Name: "ringkv.deleteonce", Run: writeOnce}, 4)
 	// RINGKV.ELEMENTS.GET key query [name ...]
 	getElementsSpec = &command.Spec{
-		Name: "ringkv.elements.get", Arity: -3, Format: 3,
+		Name: "ringkv.elements.get", Arity: -3, Format: formats.Collections,
 		Flags: command.ReadOnly | command.Internal, Scope: command.Key, KeySpecs: command.OneKey(command.KeyRO),
 		Run: getElements,
 	}
 	// RINGKV.ELEMENTS.CHANGE key change elements [id fingerprint]
 	changeElementsSpec = &command.Spec{
-		Name: "ringkv.elements.change", Arity: -4, Format: 3,
+		Name: "ringkv.elements.change", Arity: -4, Format: formats.Collections,
 		Flags: command.Write | command.DenyOOM | command.Internal, Scope: command.Key, KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run: changeElements,
 	}
 	// RINGKV.ELEMENTS.DELETE is RINGKV.ELEMENTS.CHANGE for changes that need no memory.
 	deleteElementsSpec = &command.Spec{
-		Name: "ringkv.elements.delete", Arity: -4, Format: 3,
+		Name: "ringkv.elements.delete", Arity: -4, Format: formats.Collections,
 		Flags: command.Write | command.Internal, Scope: command.Key, KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run: changeElements,
 	}
@@ -66,13 +67,13 @@ var (
 	}
 	// RINGKV.USERS.GET cursor revision
 	getUsersSpec = &command.Spec{
-		Name: "ringkv.users.get", Arity: 3, Format: 2,
+		Name: "ringkv.users.get", Arity: 3, Format: formats.Users,
 		Flags: command.ReadOnly | command.Internal, Scope: command.OnePartition,
 		Run: getUsers, Wait: onlyTheLeader,
 	}
 	// RINGKV.USERS.SET cursor before revision document
 	setUsersSpec = &command.Spec{
-		Name: "ringkv.users.set", Arity: 5, Format: 2,
+		Name: "ringkv.users.set", Arity: 5, Format: formats.Users,
 		Flags: command.Write | command.Internal, Scope: command.OnePartition,
 		Run: setUsers,
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
@@ -25,8 +26,6 @@ const (
 	sweepStepKeys = 250
 	// expireCommand deletes those of its keys that have expired, and expired fields of the others.
 	expireCommand = "ringkv.expire"
-	// fieldsFormat is that of batches since which builds know that fields expire.
-	fieldsFormat = 3
 )
 
 // sweeper schedules a leader's sweeps for expired keys.
@@ -129,7 +128,7 @@ func (e *expired) find(st *store.Store) {
 		if it, _ := st.Get(key); it.Kind == store.Hash && !it.Expired(e.now) {
 			h := keyspace.OpenHash(st, key, it, e.now)
 			e.count += h.Over()
-			e.format = fieldsFormat
+			e.format = formats.FieldExpiry
 		}
 		key = bytes.Clone(key)
 		for n := min(e.count-before, room); n > 0 && e.bytes < maxExpiryBytes; n -= expiryBatch {

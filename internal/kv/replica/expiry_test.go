@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
@@ -50,7 +51,7 @@ func TestExpiredFieldsAreDeletedForBuildsThatKnowThem(t *testing.T) {
 	require.Equal(t, fields+1, places(), "the log has not said so yet")
 	pass()
 	require.Equal(t, 1, places())
-	require.EqualValues(t, fieldsFormat, format())
+	require.EqualValues(t, formats.FieldExpiry, format())
 	s.clock.advance(time.Minute)
 	pass()
 	require.Equal(t, 2, s.r.Store().Len(), "the hash and the first key")

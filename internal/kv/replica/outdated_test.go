@@ -10,6 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
@@ -17,7 +18,7 @@ import (
 // yet, and another form of a batch.
 func laterEntries() map[string][]byte {
 	form := batch(2, 9, 1000, "SET", "k", "later")
-	command.SetFormat(form, command.LatestFormat+1)
+	command.SetFormat(form, formats.Latest+1)
 	return map[string][]byte{"a new command": batch(2, 9, 1000, "FROBNICATE", "k", "later"), "a new format": form}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
 	"github.com/ringkv/ringkv/internal/kv/wal"
@@ -105,7 +106,7 @@ func (r *Replica) proposeSplit(s *splitting) {
 	r.proposals.sequence++
 	payload := command.AppendBatchHeader(nil, r.id, r.proposals.sequence, r.stamp())
 	payload = command.AppendCommand(payload, command.Split(command.SplitOff{Into: s.into, Splits: r.shape.Splits}))
-	command.SetFormat(payload, command.SplitFormat)
+	command.SetFormat(payload, formats.Splits)
 	s.proposed = true
 	if err := r.replicate(payload); err != nil {
 		s.proposed = false

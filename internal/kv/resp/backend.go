@@ -23,7 +23,7 @@ type Backend interface {
 	OnlyReads(function string) bool
 	// Setting returns a setting that clients have changed for the whole cluster, or "".
 	Setting(name string) string
-	// Format returns the latest format of batches that all nodes know; see command.LatestFormat.
+	// Format returns the latest format of batches that all nodes know; see formats.Latest.
 	Format() int
 	// Layout says which databases are whole.
 	Layout() ring.Layout

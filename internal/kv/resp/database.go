@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
@@ -16,9 +17,6 @@ type whereabouts struct {
 	// names is room for the stored names of the keys in the commands that are being served.
 	names []byte
 }
-
-// databasesFormat is from which format of batches on all nodes know databases above 0.
-const databasesFormat = 4
 
 var (
 	selectSpec, moveSpec = catalog.Commands.Lookup([]byte("select")), catalog.Commands.Lookup([]byte("move"))
@@ -32,7 +30,7 @@ var (
 
 // databases returns how many there are.
 func (s *Server) databases() int {
-	if s.options.Backend.Format() < databasesFormat {
+	if s.options.Backend.Format() < formats.Databases {
 		return 1
 	}
 	return ring.Databases
@@ -78,7 +76,7 @@ func (c *conn) enter(spec *command.Spec, args [][]byte) (*command.Spec, [][]byte
 	}
 	names, problem := spec.Enter(layout, database, args, c.names)
 	c.names = names
-	if problem != "" && c.port.cluster && c.server.options.Backend.Format() >= databasesFormat {
+	if problem != "" && c.port.cluster && c.server.options.Backend.Format() >= formats.Databases {
 		return spec, args // kvctl import names keys as they are stored
 	}
 	if problem != "" {
@@ -133,7 +131,7 @@ func (c *conn) mayEnter(database int) (problem string) {
 		return "ERR SELECT is not allowed in cluster mode: use the standard port for databases above 0"
 	case c.server.options.Backend.Format() == 0:
 		return command.ErrNoCluster
-	case c.server.options.Backend.Format() < databasesFormat:
+	case c.server.options.Backend.Format() < formats.Databases:
 		return "ERR databases above 0 are unavailable until every node runs a version that supports them"
 	}
 	return ""

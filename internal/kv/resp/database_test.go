@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
@@ -67,7 +68,7 @@ func TestCommandsOfATransactionAreAboutTheDatabaseOfTheirTime(t *testing.T) {
 // older is a cluster in which not all nodes know databases.
 type older struct{ *fake }
 
-func (older) Format() int { return databasesFormat - 1 }
+func (older) Format() int { return formats.Databases - 1 }
 
 func TestWhereDatabasesAreRefused(t *testing.T) {
 	marked := strings.ReplaceAll(string(ring.Anchor(1))+"k", "\x00", `\x00`)

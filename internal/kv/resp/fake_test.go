@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
 	"github.com/ringkv/ringkv/internal/kv/types/scripts"
@@ -90,7 +91,7 @@ func (f *fake) Info() []InfoSection {
 	}
 }
 
-func (f *fake) Format() int { return command.LatestFormat }
+func (f *fake) Format() int { return formats.Latest }
 
 func (f *fake) Layout() ring.Layout { return f.layout }
 

@@ -18,7 +18,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 	"github.com/ringkv/ringkv/internal/kv/wal"
@@ -111,7 +111,7 @@ func startCluster(t *testing.T, nodes, partitions, rf int) []*seat {
 	seats := make([]*seat, nodes)
 	m := &cluster.Map{
 		ClusterID: cluster.NewClusterID(), Epoch: 1, Revision: 1, Partitions: partitions, VirtualNodes: 128,
-		ReplicationFactor: rf, Settings: cluster.DefaultSettings(), BatchFormat: command.LatestFormat,
+		ReplicationFactor: rf, Settings: cluster.DefaultSettings(), BatchFormat: formats.Latest,
 	}
 	for i := range seats {
 		s := newSeat(t, fmt.Sprintf("n%d", i+1))

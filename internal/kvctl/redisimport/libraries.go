@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 	"github.com/ringkv/ringkv/internal/kv/types/scripts"
 	"github.com/ringkv/ringkv/internal/respclient"
@@ -53,7 +54,7 @@ func (s *scratch) function(args [][]byte) ([]byte, error) {
 	}
 	internal := "ringkv.scripts"
 	if spec.IsWrite() {
-		internal, args = "ringkv.library", scripts.LibraryChange(args, command.LatestFormat)
+		internal, args = "ringkv.library", scripts.LibraryChange(args, formats.Latest)
 	}
 	return s.run(catalog.Commands.Lookup([]byte(internal)), append(words(internal), args...))
 }

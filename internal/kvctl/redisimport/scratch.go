@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 	"github.com/ringkv/ringkv/internal/kv/store"
 	"github.com/ringkv/ringkv/internal/kv/types/scripts"
@@ -39,7 +40,7 @@ func (s *scratch) run(spec *command.Spec, args [][]byte) ([]byte, error) {
 		return nil, respclient.ServerError("ERR this command does not act on keys")
 	}
 	if scripts.Runs(spec) && spec.Flags&command.Internal == 0 { // in the newest dialect of Lua; no log entry is made here
-		spec, args = scripts.Command(spec, args, &scripts.Asker{Format: command.LatestFormat})
+		spec, args = scripts.Command(spec, args, &scripts.Asker{Format: formats.Latest})
 	}
 	call := command.NewCall(spec, args, 2)
 	call.Run(&s.Context)

@@ -4,13 +4,14 @@ package geo
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 const (
 	// format is that of the batches which may have these commands.
-	format = 3
+	format = formats.Collections
 
 	shape   = "<FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> "
 	options = "[WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC]"

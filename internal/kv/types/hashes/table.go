@@ -6,10 +6,11 @@ import (
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
 // format is that of batches since which builds know hashes.
-const format = 3
+const format = formats.Collections
 
 // limited is how commands differ whose reply can become long.
 var limited = "Replies are limited to " + strconv.Itoa(command.MaxReplyBytes>>20) + " MiB; use HSCAN for larger hashes."

@@ -4,11 +4,12 @@ package hyperloglog
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // format is that of the batches which may have these commands.
-const format = 3
+const format = formats.Collections
 
 // Commands are those about counters of different elements.
 var Commands = []*command.Spec{

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
@@ -76,9 +77,9 @@ func copyTo(args [][]byte) (database int, ok bool) {
 // copyFormat returns the format of batches from which on builds know the database of a call.
 func copyFormat(args [][]byte) int {
 	if database, _ := copyTo(args); database > 0 {
-		return 4
+		return formats.Databases
 	}
-	return 1
+	return formats.Base
 }
 
 func copyLength(st *store.Store, args [][]byte) (key []byte, length int64) {

@@ -2,6 +2,7 @@ package keys
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 	"github.com/ringkv/ringkv/internal/kv/store"
@@ -143,9 +144,9 @@ func restoreLength(_ *store.Store, args [][]byte) (key []byte, length int64) {
 func restoreFormat(args [][]byte) int {
 	switch kind, _ := rdb.KindOf(args[3]); kind {
 	case store.String:
-		return 1
+		return formats.Base
 	case store.Stream:
-		return 4
+		return formats.Streams
 	}
-	return 3
+	return formats.Collections
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
@@ -23,12 +24,12 @@ var (
 	swapping      = swappingSpec("ringkv.swapdb", ring.Spread)
 	swappingWhole = swappingSpec("ringkv.swapdb.whole", ring.Whole)
 	swapLook      = &command.Spec{
-		Name: "ringkv.swapdb.look", Arity: 4, Format: 4,
+		Name: "ringkv.swapdb.look", Arity: 4, Format: formats.Databases,
 		Flags: command.ReadOnly | command.Internal | command.Inner, Scope: command.Key, KeySpecs: command.OneKey(command.KeyRO),
 		Run: lookAtDatabases,
 	}
 	swapFill = &command.Spec{
-		Name: "ringkv.swapdb.fill", Arity: -4, Format: 4,
+		Name: "ringkv.swapdb.fill", Arity: -4, Format: formats.Databases,
 		Flags: command.Write | command.DenyOOM | command.Internal | command.Inner, Scope: command.Key, KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run: fillDatabases,
 	}
@@ -40,7 +41,7 @@ var Swapping = []*command.Spec{swapping, swappingWhole, swapLook, swapFill}
 func swappingSpec(name string, layout ring.Layout) *command.Spec {
 	apart := func(args [][]byte) *command.Steps { return swapApart(layout, args) }
 	return &command.Spec{
-		Name: name, Arity: -3, Format: 4,
+		Name: name, Arity: -3, Format: formats.Databases,
 		Flags: command.Write | command.DenyOOM | command.Internal, Scope: command.Partitions, Merge: command.MergeOK,
 		KeySpecs: []command.KeySpec{{Flags: command.KeyRW | command.KeyUpdate, Begin: 3, Last: -1, Step: 1}},
 		Run:      func(c *command.Context, args [][]byte, r *command.Reply) { swap(c, apart, args, r) },

@@ -1,7 +1,10 @@
 // Package keys has the commands about keys, whatever type they hold.
 package keys
 
-import "github.com/ringkv/ringkv/internal/kv/command"
+import (
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
+)
 
 // onlyReadable is how a command differs that tells names of keys.
 const onlyReadable = "Returns only keys that the user has permission to read."
@@ -358,7 +361,7 @@ var Commands = []*command.Spec{
 	// RINGKV.FLUSHDB [ASYNC | SYNC] is FLUSHDB in database 0 where all nodes know that there are others: builds
 	// that do not would delete those as well.
 	{
-		Name: "ringkv.flushdb", Arity: -1, Format: 4,
+		Name: "ringkv.flushdb", Arity: -1, Format: formats.Databases,
 		Flags: command.Write | command.Whole | command.Internal, Scope: command.Partitions, Merge: command.MergeOK,
 		Run:   flushDatabase,
 		Asked: func(args [][]byte) [][]byte { return append([][]byte{[]byte("flushdb")}, args[1:]...) },

@@ -6,10 +6,11 @@ import (
 	"fmt"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
 // format is that of the batches which have lists.
-const format = 3
+const format = formats.Collections
 
 // Commands are those about lists.
 var Commands = []*command.Spec{

@@ -4,11 +4,9 @@ import (
 	"bytes"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/lua"
 )
-
-// standardFormat is the first batch format whose scripts use lua.Standard.
-const standardFormat = 5
 
 // standardMark follows the name of the client's command in RINGKV.RUN and RINGKV.LIBRARY, as in "evalsha/5". Without it they use
 // lua.Legacy. The dialect belongs to the command, not to the batch or to the stored script: a command keeps it when it is
@@ -17,7 +15,7 @@ const standardMark = "/5"
 
 // dialectFor returns the dialect of new commands in a cluster that allows this batch format.
 func dialectFor(format int) lua.Dialect {
-	if format >= standardFormat {
+	if format >= formats.StandardLua {
 		return lua.Standard
 	}
 	return lua.Legacy
@@ -49,7 +47,7 @@ func formatOf(d lua.Dialect) int {
 	if d == lua.Legacy {
 		return format
 	}
-	return standardFormat
+	return formats.StandardLua
 }
 
 // formatOfDialect is the LaterFormat of the commands that can have the mark.

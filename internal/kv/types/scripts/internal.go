@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/lua"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
@@ -74,7 +75,7 @@ var (
 	}
 	// RINGKV.SCRIPT LOAD script is SCRIPT LOAD in the Standard dialect.
 	loading = &command.Spec{
-		Name: "ringkv.script", Arity: 3, Format: standardFormat,
+		Name: "ringkv.script", Arity: 3, Format: formats.StandardLua,
 		Flags: command.Write | command.Internal, Scope: command.Partitions, Merge: command.MergeSame,
 		Run: loadIn(lua.Standard), Group: "scripting",
 		Asked: func(args [][]byte) [][]byte { return [][]byte{[]byte("script"), args[1], args[2]} },

@@ -2,12 +2,13 @@ package scripts
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/lua"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // format is that of the batches which have scripts.
-const format = 4
+const format = formats.Scripts
 
 const (
 	anyKey = command.KeyRW | command.KeyAccess | command.KeyUpdate

@@ -1,10 +1,13 @@
 // Package sets has the commands about sets.
 package sets
 
-import "github.com/ringkv/ringkv/internal/kv/command"
+import (
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
+)
 
 // format is that of the batches which have sets.
-const format = 3
+const format = formats.Collections
 
 // order is how commands differ that return many members.
 const order = "Member order differs from Redis: integers are not sorted."

@@ -6,10 +6,11 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
 // format is that of the batches which have sorted sets.
-const format = 3
+const format = formats.Collections
 
 // Commands are those about sorted sets.
 var Commands = slices.Concat(memberCommands, rangeCommands, combiningCommands)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
@@ -19,9 +20,9 @@ var difference = fmt.Sprintf("On the cluster port, a BY or GET pattern that cont
 // sortFormat returns the format of batches from which on builds find what patterns name in databases above 0.
 func sortFormat(args [][]byte) int {
 	if ring.IsMarked(args[1]) {
-		return 4
+		return formats.Databases
 	}
-	return 3
+	return formats.Collections
 }
 
 // Commands are those that sort.
@@ -29,7 +30,7 @@ var Commands = []*command.Spec{
 	{
 		Name:   "sort",
 		Syntax: "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA] [STORE destination]",
-		Arity:  -2, Format: 3,
+		Arity:  -2, Format: formats.Collections,
 		Flags: command.Write | command.DenyOOM | command.Heavy, Scope: command.Key, Category: category,
 		KeySpecs: append(readKeySpecs, command.KeySpec{
 			Flags: command.KeyOW | command.KeyUpdate, Begin: 2, Step: 1, After: "STORE", Skip: map[string]int{"BY": 1, "GET": 1, "LIMIT": 2},
@@ -44,7 +45,7 @@ var Commands = []*command.Spec{
 	{
 		Name:   "sort_ro",
 		Syntax: "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]",
-		Arity:  -2, Format: 3,
+		Arity:  -2, Format: formats.Collections,
 		Flags: command.ReadOnly | command.Heavy, Scope: command.Key, Category: category,
 		KeySpecs: readKeySpecs,
 		Run:      sortAndReply, Reaching: true, ReachesOut: leavesSlot,

@@ -6,11 +6,12 @@ import (
 	"fmt"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // format is that of the batches which have streams.
-const format = 4
+const format = formats.Streams
 
 var (
 	nondeterministic = []string{"nondeterministic_output"}

@@ -5,11 +5,12 @@ package waiting
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // format is that of the batches which have lists and sorted sets.
-const format = 3
+const format = formats.Collections
 
 const (
 	taken = command.KeyRW | command.KeyAccess | command.KeyDelete

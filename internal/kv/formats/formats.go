@@ -1,0 +1,62 @@
+// Package formats lists the batch formats and the features that each one introduced.
+//
+// Every log entry and every node status carries a batch format. The coordinator raises the format in the cluster map once
+// all members support it, and a node uses a feature only when the map allows that feature's format. The same number
+// therefore gates log entries, peer messages and coordinator actions during a rolling upgrade.
+//
+// The numbers are stored and must never change. docs/inside/log-format.md describes each format and how to add one.
+// Files, such as snapshots and backup manifests, have version numbers of their own next to their codecs.
+package formats
+
+// Latest is the highest format that this version reads.
+const Latest = 5
+
+// Base has strings, expiry and the key commands.
+const Base = 1
+
+// Users adds the commands that read and replace the cluster's users.
+const Users = 2
+
+// Format 3.
+const (
+	// Collections adds hashes, lists, sets and sorted sets, with the geospatial, HyperLogLog, sorting and blocking commands.
+	Collections = 3
+	// FieldExpiry adds expiry of hash fields.
+	FieldExpiry = 3
+)
+
+// Format 4.
+const (
+	// Scripts adds Lua scripts and functions.
+	Scripts = 4
+	// Streams adds the stream type.
+	Streams = 4
+	// Databases adds databases 1 to 15 and single-partition databases.
+	Databases = 4
+	// Transactions adds two-phase commit across partitions.
+	Transactions = 4
+	// Splits lets partitions split.
+	Splits = 4
+	// RequestIDs logs the IDs of forwarded writes, so that they can be retried safely after a leader change.
+	RequestIDs = 4
+	// Revisions adds revisions to the replies of forwarded commands.
+	Revisions = 4
+	// Settings adds cluster settings that clients change with CONFIG SET.
+	Settings = 4
+)
+
+// Format 5.
+const (
+	// StandardLua runs scripts with lua.Standard.
+	StandardLua = 5
+	// OrderedPipelines executes a read at its position in a pipeline.
+	OrderedPipelines = 5
+	// ReadSets adds the keys that a script has read to the reply of a forwarded command.
+	ReadSets = 5
+	// ReplyLimits lets a forwarded command carry a limit for the size of its reply.
+	ReplyLimits = 5
+	// SettingsList adds the command that reads all settings.
+	SettingsList = 5
+	// RestoreSelection marks nodes that honor the cluster and ifExists fields of a restore. Older nodes ignore them.
+	RestoreSelection = 5
+)
