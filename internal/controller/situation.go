@@ -13,6 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/units"
 )
 
 // cutOff says which members do not answer the operator although the kubelet
@@ -245,10 +246,4 @@ func causes(by map[coordinator.Cause]int) string {
 }
 
 // list joins items for a message, the first few of them.
-func list(items []string) string {
-	const most = 5
-	if len(items) > most+1 {
-		return fmt.Sprintf("%s and %d more", strings.Join(items[:most], "; "), len(items)-most)
-	}
-	return strings.Join(items, "; ")
-}
+func list(items []string) string { return units.List(items, "; ") }

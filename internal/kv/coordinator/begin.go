@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/units"
 )
 
 // begin starts the move with its first step: an empty replica on the target. It
@@ -40,7 +41,7 @@ func (mv *move) begin() bool {
 		return false // a former copy is deleted first, by proof: see planCleanups
 	}
 	if problem := roomFor(n.status, mv.bytes()); problem != "" {
-		mv.p.block(ReasonNotEnoughRoom, "partition %d (%s) needs a replica on %s: %s", mv.partition, formatBytes(mv.bytes()), seat, problem)
+		mv.p.block(ReasonNotEnoughRoom, "partition %d (%s) needs a replica on %s: %s", mv.partition, units.Bytes(mv.bytes()), seat, problem)
 		return false
 	}
 	return mv.p.partitionStep(mv.partition, Step{

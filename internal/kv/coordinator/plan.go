@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/units"
 )
 
 // Plan decides what to do next. It is pure: the same input gives the same
@@ -220,14 +220,4 @@ func (p *planner) memberStatus(seat string, member *cluster.Member, led map[clus
 }
 
 // list joins names for a message: "a, b and 3 more".
-func list[T any](items []T) string {
-	const most = 5
-	var parts []string
-	for i, item := range items {
-		if i == most && len(items) > most+1 {
-			return fmt.Sprintf("%s and %d more", strings.Join(parts, ", "), len(items)-most)
-		}
-		parts = append(parts, fmt.Sprint(item))
-	}
-	return strings.Join(parts, ", ")
-}
+func list[T any](items []T) string { return units.List(items, ", ") }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/units"
 )
 
 // A cluster that begins with a backup is made as any other (see create), but for this:
@@ -52,7 +53,7 @@ func (p *planner) canRestore(m *cluster.Map) bool {
 			p.blockOldBuild(n)
 			can = false
 		} else if problem := roomFor(n.status, share); problem != "" && can {
-			p.block(ReasonNotEnoughRoom, "the backup has %s of data, and %s would get %s of it: %s; %s", formatBytes(restoredBytes(m.Restore)), member.Name, formatBytes(share), problem, enough(m, n.status))
+			p.block(ReasonNotEnoughRoom, "the backup has %s of data, and %s would get %s of it: %s; %s", units.Bytes(restoredBytes(m.Restore)), member.Name, units.Bytes(share), problem, enough(m, n.status))
 			can = false
 		}
 	}

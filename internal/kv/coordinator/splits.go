@@ -8,6 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/units"
 )
 
 // How a partition becomes two:
@@ -157,7 +158,7 @@ func (p *planner) splitWishes() (wishes []splitWish) {
 		case g.slots.Len() > ring.Slots/even:
 			wishes = append(wishes, splitWish{g, why})
 		case g.bytes() > p.limits.LargePartition && p.canPart(g):
-			wishes = append(wishes, splitWish{g, fmt.Sprintf("they hold more than %s of data", formatBytes(p.limits.LargePartition))})
+			wishes = append(wishes, splitWish{g, fmt.Sprintf("they hold more than %s of data", units.Bytes(p.limits.LargePartition))})
 		case g.slots.Len() > ring.Slots/shared && load.isBusy(g):
 			wishes = append(wishes, splitWish{g, fmt.Sprintf("their keys are accessed more than %d times per second", busyLeader)})
 		case load.isHot(g):

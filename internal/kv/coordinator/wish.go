@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/units"
 )
 
 // wish is a change of size or copies that is granted as a whole or refused with
@@ -111,11 +112,11 @@ func (p *planner) lacksRoom(w wish, next *cluster.Map) *Blocked {
 		n := p.nodes[member.ID]
 		if n == nil {
 			return &Blocked{ReasonNodeUnknown, fmt.Sprintf("%s would receive %s of data but has not reported its free capacity; waiting "+
-				"for it to respond", member.Name, formatBytes(bytes))}
+				"for it to respond", member.Name, units.Bytes(bytes))}
 		}
 		if problem := roomFor(n.status, bytes); problem != "" {
 			return &Blocked{ReasonNotEnoughRoom, fmt.Sprintf("%s would receive %s of data: %s; keep more nodes, lower the replication "+
-				"factor, or give the nodes more capacity", member.Name, formatBytes(bytes), problem)}
+				"factor, or give the nodes more capacity", member.Name, units.Bytes(bytes), problem)}
 		}
 	}
 	return nil
@@ -126,23 +127,10 @@ func (p *planner) lacksRoom(w wish, next *cluster.Map) *Blocked {
 // log beside it. Memory: the limit less a tenth.
 func roomFor(s *cluster.NodeStatus, bytes uint64) string {
 	if disk := 2 * bytes; s.DiskTotal > 0 && disk > s.DiskFree {
-		return fmt.Sprintf("its disk has %s free and %s are needed", formatBytes(s.DiskFree), formatBytes(disk))
+		return fmt.Sprintf("its disk has %s free and %s are needed", units.Bytes(s.DiskFree), units.Bytes(disk))
 	}
 	if limit := s.MemoryLimit / 10 * 9; s.MemoryLimit > 0 && s.MemoryUsed+bytes > limit {
-		return fmt.Sprintf("it holds %s in memory and its limit is %s", formatBytes(s.MemoryUsed), formatBytes(limit))
+		return fmt.Sprintf("it holds %s in memory and its limit is %s", units.Bytes(s.MemoryUsed), units.Bytes(limit))
 	}
 	return ""
-}
-
-func formatBytes(n uint64) string {
-	const unit = 1024
-	if n < unit {
-		return fmt.Sprintf("%d B", n)
-	}
-	value, prefix := float64(n)/unit, 0
-	for value >= unit && prefix < 4 {
-		value /= unit
-		prefix++
-	}
-	return fmt.Sprintf("%.1f %ciB", value, "KMGTP"[prefix])
 }

@@ -2,6 +2,7 @@ package lua
 
 import (
 	"runtime"
+	"strings"
 
 	vm "github.com/yuin/gopher-lua"
 )
@@ -60,7 +61,8 @@ func (c *census) registers(L *vm.LState) {
 	}
 	defer func() {
 		if problem := recover(); problem != nil {
-			if _, below := problem.(runtime.Error); !below {
+			// GetLocal has no bounds check. An index of -1 is the end of the registers; anything else is a bug.
+			if err, ok := problem.(runtime.Error); !ok || !strings.Contains(err.Error(), "index out of range [-1]") {
 				panic(problem)
 			}
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"path"
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -210,9 +209,6 @@ func (n *Node) ForceSoleVoter(_ context.Context, req cluster.SoleVoter) error {
 	n.logger.Warn("received a request to make a replica the only voter", "partition", req.Partition, "replica", req.ID)
 	return n.onReplica(req.ClusterID, req.Partition, func(r *replica.Replica) error { return r.ForceSoleVoter(&req) })
 }
-
-// Directory returns where the node keeps its data.
-func (n *Node) Directory() string { return path.Clean(n.dir) }
 
 // ClusterSettings returns the settings that are in force here.
 func (n *Node) ClusterSettings() cluster.Settings {

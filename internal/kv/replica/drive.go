@@ -243,7 +243,7 @@ func (r *Replica) noteLeadership(rd raft.Ready) {
 	if term != r.raftTerm {
 		r.reads.sent = 0
 	}
-	wasLeading := r.leading
+	wasLeading, newTerm := r.leading, term != r.raftTerm
 	r.raftTerm, r.raftLeader, r.raftRole = term, b.Lead, b.RaftState
 	r.leading = b.RaftState == raft.StateLeader && r.outdated == ""
 	switch {
@@ -253,7 +253,7 @@ func (r *Replica) noteLeadership(rd raft.Ready) {
 		r.electedAt, r.leadsSince = r.ticks, r.clock.Monotonic()
 		r.beginGathering()
 	}
-	if wasLeading != r.leading || term != r.raftTerm {
+	if wasLeading != r.leading || newTerm {
 		r.logger.Info("leadership changed", "term", term, "leader", b.Lead, "leading", r.leading)
 	}
 	r.announce()

@@ -102,7 +102,7 @@ type ForwardStatus uint8
 // The statuses.
 const (
 	ForwardOK          ForwardStatus = 1 // executed; Reply is set
-	ForwardNotLeader   ForwardStatus = 2 // certainly not executed; Hint may name the leader
+	ForwardNotLeader   ForwardStatus = 2 // reserved: no node sends it
 	ForwardNotExecuted ForwardStatus = 3 // certainly not executed
 	ForwardUnknown     ForwardStatus = 4 // executed, or not, or still to be
 	ForwardDeferred    ForwardStatus = 5 // memory was short: Reply is the decimal size of the real reply
@@ -112,7 +112,7 @@ const (
 type ForwardReply struct {
 	ID     uint64
 	Status ForwardStatus
-	Hint   cluster.NodeID // who leads, on ForwardNotLeader; "" if unknown
+	Hint   cluster.NodeID // reserved for the leader's ID with ForwardNotLeader
 	Reply  []byte         // RESP
 	// Before, Seen and After are the revisions of the partition's state before the command, when it first
 	// read something, and after it, if the request asked for them; else 0.

@@ -27,15 +27,6 @@ type Latency struct {
 
 const latencyBuckets = 24 // the last begins at 4 s
 
-// BucketBound returns the upper bound of a bucket; the last has none, for which
-// it returns 0.
-func BucketBound(i int) time.Duration {
-	if i >= latencyBuckets-1 {
-		return 0
-	}
-	return time.Microsecond << i
-}
-
 // Stats returns the counters. They are read one by one while the writer goes on.
 func (l *Log) Stats() Stats {
 	s := Stats{

@@ -5,9 +5,9 @@ package doctor
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/units"
 )
 
 // Finding is one thing that somebody should know.
@@ -74,10 +74,4 @@ func (e *exam) settling() bool {
 }
 
 // list names things: "a, b and 3 more".
-func list(names []string) string {
-	const most = 5
-	if len(names) > most+1 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
-}
+func list(names []string) string { return units.List(names, ", ") }
