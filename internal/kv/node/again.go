@@ -8,7 +8,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/transport"
 )
 
-
 // address has a request say for which leader its write is meant, and what it was sent as before.
 func (n *Node) address(term uint64, c *replica.Request, request *transport.ForwardRequest) {
 	c.Address(term, request.ID, n.clock)

@@ -11,7 +11,6 @@ import (
 // A forwarded read carries the longest reply that its sender has memory for. If the reply is longer, or the leader has no
 // memory for it, the leader answers with its size alone, and the sender asks again when it has reserved that much.
 
-
 const (
 	// queuedReplyBytes is how much memory the replies to other nodes may hold before long ones are deferred. It keeps the
 	// transport's queue from filling up, which would drop the replies to writes.

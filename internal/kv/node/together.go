@@ -13,7 +13,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-
 // clearingTime is for how long a node tries to clear away what is left of a transaction. Then others do it.
 const clearingTime = 2 * time.Second
 
