@@ -44,14 +44,8 @@ func (e End) first(l *keyspace.List, n int) int {
 	return 0
 }
 
-// Pop takes an element out of the first of the lists that has one, and replies with the key and the
-// element. It returns false, and adds nothing, if all are empty. A key of another type before that
-// gets the error reply.
-func Pop(c *command.Context, keys [][]byte, from End, r *command.Reply) (answered bool) {
-	return popFirst(c, keys, r, func(l *keyspace.List) { popOne(l, from, r) })
-}
-
-// PopMany is Pop for up to count elements, with which it replies as an array.
+// PopMany removes up to count elements from the first non-empty list, and replies with its key and the elements. It returns
+// false and adds no reply if all lists are empty. An earlier key of another type causes an error reply.
 func PopMany(c *command.Context, keys [][]byte, from End, count int, r *command.Reply) (answered bool) {
 	return popFirst(c, keys, r, func(l *keyspace.List) { popMany(l, from, count, r) })
 }

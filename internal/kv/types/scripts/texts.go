@@ -6,21 +6,27 @@ import "sync"
 // was old is forgotten, unless it has been used since.
 type recent[V any] struct {
 	mu         sync.Mutex
-	young, old map[string]V
+	young, old map[string]sized[V]
 	bytes      int // of the young ones
 	limit      int // for that
+}
+
+type sized[V any] struct {
+	value V
+	bytes int
 }
 
 func (m *recent[V]) get(key []byte) (v V, ok bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if v, ok = m.young[string(key)]; ok {
-		return v, true
+	e, ok := m.young[string(key)]
+	if ok {
+		return e.value, true
 	}
-	if v, ok = m.old[string(key)]; ok {
-		m.add(string(key), v, len(key))
+	if e, ok = m.old[string(key)]; ok {
+		m.add(string(key), e.value, e.bytes)
 	}
-	return v, ok
+	return e.value, ok
 }
 
 // put adds a value that takes so many bytes.
@@ -35,9 +41,9 @@ func (m *recent[V]) put(key []byte, v V, bytes int) {
 func (m *recent[V]) add(key string, v V, bytes int) {
 	const each = 200 // what an entry takes beside its bytes
 	if m.bytes += bytes + each; m.bytes > m.limit || m.young == nil {
-		m.young, m.old, m.bytes = map[string]V{}, m.young, bytes+each
+		m.young, m.old, m.bytes = map[string]sized[V]{}, m.young, bytes+each
 	}
-	m.young[key] = v
+	m.young[key] = sized[V]{v, bytes}
 }
 
 func (m *recent[V]) clear() {
@@ -96,12 +102,12 @@ func (t *Texts) Known(args [][]byte) [][]byte {
 func (t *Texts) Count() (scripts, bytes int) {
 	t.recent.mu.Lock()
 	defer t.recent.mu.Unlock()
-	for _, text := range t.recent.young {
-		scripts, bytes = scripts+1, bytes+len(text)
+	for _, e := range t.recent.young {
+		scripts, bytes = scripts+1, bytes+e.bytes
 	}
-	for digest, text := range t.recent.old {
+	for digest, e := range t.recent.old {
 		if _, again := t.recent.young[digest]; !again {
-			scripts, bytes = scripts+1, bytes+len(text)
+			scripts, bytes = scripts+1, bytes+e.bytes
 		}
 	}
 	return scripts, bytes

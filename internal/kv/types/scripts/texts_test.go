@@ -1,0 +1,20 @@
+package scripts
+
+import (
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestScriptCacheStaysBoundedWhenOldScriptsAreReused(t *testing.T) {
+	texts, text := NewTexts(), make([]byte, 1<<20)
+	for n := range 64 {
+		texts.keep([]byte(strconv.Itoa(n)), text)
+		for earlier := range n {
+			texts.find([]byte(strconv.Itoa(earlier)))
+		}
+		_, bytes := texts.Count()
+		require.LessOrEqual(t, bytes, 2*textBytes)
+	}
+}
