@@ -9,6 +9,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -201,7 +202,7 @@ func (s *session) mayNumber(ctx context.Context, found *redisimport.Findings) er
 	if !found.Numbered {
 		return nil
 	}
-	for _, database := range []string{"1", "0"} { // the shell keeps the connection
+	for _, database := range []string{"1", strconv.Itoa(s.database)} { // the shell keeps the connection
 		if _, err := s.sendRedis(ctx, s.open, "", redisTimeout, []string{"SELECT", database}); err != nil {
 			return fmt.Errorf("the source has keys in databases other than 0, which the cluster rejects: %w. Upgrade all nodes, or map the keys to database 0 with --db", err)
 		}

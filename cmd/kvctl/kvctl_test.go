@@ -229,12 +229,12 @@ func TestAccountSaysWhatIsWrong(t *testing.T) {
 	require.Contains(t, text, "lost          1\n")
 	require.Contains(t, text, "longest pause 1.23s, from 00:00:00.000\n  failures: after 1s: h:1: EOF\n")
 	require.Contains(t, text, "k1 at h:1: expected write 4 or write 5, found (none) (older)")
-	require.Contains(t, text, "NOT RIGHT")
+	require.Contains(t, text, "VERIFICATION FAILED")
 
 	v.Lost, v.Samples = 0, nil
 	require.Contains(t, describeAccount(load.NewAccount(stats, v)), "no acknowledged write was lost")
 	v.Read, v.LastError = 9, "h:1: CLUSTERDOWN"
 	text = describeAccount(load.NewAccount(stats, v))
 	require.Contains(t, text, "some keys could not be read: h:1: CLUSTERDOWN")
-	require.Contains(t, text, "NOT RIGHT")
+	require.Contains(t, text, "VERIFICATION FAILED")
 }

@@ -203,7 +203,7 @@ func describeAccount(a load.Account) string {
 	if a.OK {
 		b.WriteString("no acknowledged write was lost\n")
 	} else {
-		b.WriteString("NOT RIGHT\n")
+		b.WriteString("VERIFICATION FAILED\n")
 	}
 	return b.String()
 }

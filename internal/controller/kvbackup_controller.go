@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"sync"
 	"time"
@@ -303,6 +304,7 @@ func (r *backupReconciler) startBackup(ctx context.Context, b *v1alpha1.KVBackup
 	r.mu.Lock()
 	wait := findAgain - r.Clock().Sub(r.tried[b.UID])
 	if wait <= 0 {
+		maps.DeleteFunc(r.tried, func(_ types.UID, at time.Time) bool { return r.Clock().Sub(at) >= findAgain })
 		r.tried[b.UID] = r.Clock()
 	}
 	r.mu.Unlock()

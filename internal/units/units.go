@@ -3,7 +3,6 @@ package units
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -26,7 +25,7 @@ const prefixes = "KMGTPE"
 
 // Count returns a number with its thousands apart: "12,345".
 func Count[T int | int64 | uint64](n T) string {
-	digits := strconv.FormatInt(int64(n), 10)
+	digits := fmt.Sprint(n)
 	start := 0
 	if n < 0 {
 		start = 1
