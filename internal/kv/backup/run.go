@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -74,7 +75,7 @@ func (o *office) start(ctx context.Context, b begun) (*cluster.BackupProgress, e
 				err = o.make(ctx, place, b.Name)
 			}
 			if err != nil && ctx.Err() == nil {
-				o.clean(place, b.Name)
+				o.clean(place, b.Name, note)
 			}
 			return err
 		}, place.Put(ctx, folder+begunFile, strings.NewReader(string(note)))
@@ -229,12 +230,31 @@ func removeOthers(ctx context.Context, place bucket.Bucket, m *Manifest, attempt
 }
 
 // clean deletes what is left of a backup that has failed. What cannot be deleted now is after a day.
-func (o *office) clean(place bucket.Bucket, name string) {
+func (o *office) clean(place bucket.Bucket, name string, note []byte) {
 	ctx, cancel := context.WithTimeout(o.ctx, cleanTimeout)
 	defer cancel()
-	if err := Delete(ctx, place, o.clusterID, name); err != nil {
+	if err := deleteFailed(ctx, place, o.clusterID, name, note); err != nil {
 		o.k.o.Logger.Warn("failed to delete the leftovers of a failed backup; will retry after a day", "name", name, "error", err)
 	}
+}
+
+// deleteFailed deletes a failed backup, given the start marker that its attempt wrote. During a leader change another manager
+// can restart or complete the same backup, and then it deletes nothing. Every manager writes its marker before it uploads, so
+// objects that were listed while the marker was still ours do not belong to a later attempt.
+func deleteFailed(ctx context.Context, b bucket.Bucket, clusterID, name string, marker []byte) error {
+	var names []string
+	dir := folderOf(clusterID, name)
+	err := b.List(ctx, dir, func(o bucket.Object) error {
+		names = append(names, o.Name)
+		return nil
+	})
+	if err != nil || slices.Contains(names, dir+manifestFile) || !slices.Contains(names, dir+begunFile) {
+		return err
+	}
+	if current, err := read(ctx, b, dir+begunFile); err != nil || !bytes.Equal(current, marker) {
+		return err
+	}
+	return tidier{b, clusterID}.deleteAll(ctx, names)
 }
 
 // takeUp begins the backup again that the keeper before this one did not finish.
