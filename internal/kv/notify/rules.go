@@ -240,7 +240,8 @@ func takesFrom(class Classes, end, event, otherwise string) rule {
 			return
 		}
 		if at := keys[len(keys)-1].Index + 1; at < len(x.args) && !command.Is(x.args[at], end) {
-			event = otherwise
+			takes(class, otherwise)(x)
+			return
 		}
 		takes(class, event)(x)
 	}
