@@ -166,8 +166,8 @@ type RestoreSpec struct {
 	// +optional
 	Backup string `json:"backup,omitempty"`
 
-	// Target time for point-in-time recovery, such as 2026-12-21T14:03:00Z. Defaults to the time of
-	// the backup.
+	// Target time for point-in-time recovery, such as 2026-12-21T14:03:00Z. If unset, the cluster is
+	// restored to the latest restorable time or, if `backup` is set, to the time of that backup.
 	// +optional
 	Time *metav1.Time `json:"time,omitempty"`
 

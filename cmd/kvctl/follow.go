@@ -42,8 +42,8 @@ func follow(ctx context.Context, t target.Target, before *target.Observation, w 
 		before = o
 		if o.Ready() {
 			s := o.Summarize()
-			fmt.Fprintf(w, "[Coordinator] Rebalance complete: %s, %s of %s, after %s\n", units.Plural(len(s.Nodes), "node"),
-				units.Plural(s.ReplicationFactor, "replica"), units.Plural(s.Keys, "key"), units.Duration(time.Since(began)))
+			fmt.Fprintf(w, "[Coordinator] Rebalance complete: %s, %s, replication factor %d, after %s\n", units.Plural(len(s.Nodes), "node"),
+				units.Plural(s.Keys, "key"), s.ReplicationFactor, units.Duration(time.Since(began)))
 			return nil
 		}
 		key, line := underWay(o)

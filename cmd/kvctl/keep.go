@@ -134,7 +134,7 @@ func (k *keeping) spareVolume(o *target.Observation, node string) error {
 		return err
 	}
 	if o.Beside(node) == 0 {
-		return k.refuse("%s has the only replica of some partitions; raise the replication factor first: %ssetcopies 3", node, k.program)
+		return k.refuse("%s has the only replica of some partitions; raise the replication factor first: %ssetreplica 3", node, k.program)
 	}
 	return nil
 }

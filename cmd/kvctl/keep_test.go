@@ -25,7 +25,7 @@ func TestVolumesAndMachinesAreGivenUpOnlyWhileAllElseIsWhole(t *testing.T) {
 		"a volume, unawaited":     {args: "replacevolume n2 --no-wait", wishes: []string{"replace n2"}, says: "Replacing the volume of n2"},
 		"of a node that is down":  {args: "replacevolume n2 --no-wait", harm: down("n2"), wishes: []string{"replace n2"}, says: "Replacing the volume of n2"},
 		"another copy is missing": {args: "replacevolume n2", harm: down("n3"), says: "the replica on n3 is missing because that node is down: dial tcp n3:7000: connect: connection refused; see kubectl kv doctor"},
-		"there is no other copy":  {args: "replacevolume n2", copies: 1, says: "n2 has the only replica of some partitions; raise the replication factor first: kubectl kv setcopies 3"},
+		"there is no other copy":  {args: "replacevolume n2", copies: 1, says: "n2 has the only replica of some partitions; raise the replication factor first: kubectl kv setreplica 3"},
 		"no such node":            {args: "replacevolume n9", says: "node n9 not found in the test cluster; its nodes are n1, n2, n3, n4"},
 		"the operator is away": {
 			args: "replacevolume n2", harm: func(o *target.Observation) { o.Stale, o.Remedy = "the operator is away", "look at it" },

@@ -29,7 +29,7 @@ func newLocalCommand(dir *string) *cobra.Command {
 
 The command starts kvnode processes, restarts them if they exit, and runs the coordinator. When all nodes are ready, it prints their addresses: as a table on a terminal, or as one line of JSON otherwise or with -o json. Nodes listen on the loopback address only. Node i (0, 1, 2, ...) uses --port + 10*i for Redis clients, and the next four ports for peers (+1), metrics and health checks (+2), HTTP (+3) and Redis Cluster clients (+4).
 
-All state is stored in --dir: each node's data in <node>/data and its log in <node>/node.log. Running the command again on the same directory restarts the same cluster, with the same data, nodes and replication factor. To change those, use kvctl addnode, removenode and setcopies.`,
+All state is stored in --dir: each node's data in <node>/data and its log in <node>/node.log. Running the command again on the same directory restarts the same cluster, with the same data, nodes and replication factor. To change those, use kvctl addnode, removenode and setreplica.`,
 		Example: `  kvctl local --nodes 3 --dir /tmp/kv
   kvctl local --nodes 5 --replication-factor 3 --port 9000
   kvctl --dir /tmp/kv addnode n4`,

@@ -87,10 +87,10 @@ func newSetReplicaCommand(s *session) *cobra.Command {
 		Use:     "setreplica N",
 		Aliases: []string{"setcopies"},
 		Short:   "Change the replication factor (alias: setcopies)",
-		Long: `Change the replication factor: the number of replicas of each partition. Each replica is on a different node, so N replicas take N times the space, and the data survives the loss of N-1 nodes.
+		Long: `Change the replication factor: the number of replicas of each partition. Each replica is on a different node, so N replicas take N times the space, and the partition stays available while a majority of its replicas are up.
 
 This does not change the number of nodes. For that, use kvctl addnode and removenode, or kubectl scale. In Kubernetes, this command sets spec.replicationFactor.`,
-		Example: "  kvctl setcopies 3",
+		Example: "  kvctl setreplica 3",
 		Args:    cobra.ExactArgs(1),
 	}
 	return s.change(cmd, func(cmd *cobra.Command, t target.Target, args []string) (string, error) {

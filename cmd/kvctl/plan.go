@@ -97,7 +97,7 @@ func printForecast(w io.Writer, f *forecast.Forecast, wide bool) error {
 		fmt.Fprintf(w, "splits    %s instead of %d: %s\n", units.Plural(f.PartitionsAfter, "partition"), f.PartitionsBefore, strings.Join(f.SplitFor, ", and "))
 	}
 	if f.Dropped > 0 {
-		fmt.Fprintf(w, "drops     %s, each after enough others are in sync\n", units.Plural(f.Dropped, "replica"))
+		fmt.Fprintf(w, "removes   %s, each after enough other replicas are in sync\n", units.Plural(f.Dropped, "replica"))
 	}
 	fmt.Fprintln(w)
 	t := new(table)

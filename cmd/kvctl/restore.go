@@ -20,7 +20,7 @@ func newRestoreCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore --from LOCATION --to NAME | FILE|-",
 		Short: "Create a cluster from a backup, or load keys from a dump",
-		Long: `Create a new cluster, of any size, from a backup. The original cluster does not have to exist and is never modified. Without --backup or --time, the newest backup is restored. The new cluster serves clients once all data is restored.
+		Long: `Create a new cluster, of any size, from a backup. The original cluster does not have to exist and is never modified. Without --backup or --time, it restores the newest backup and replays the archived log to its end, including any accidental deletion. The new cluster serves clients once all data is restored.
 
 If the location has backups of several clusters, the command lists them and restores nothing until you select one with --from-cluster. The new cluster gets the size, resources and other settings recorded in the backup. Backups are enabled for it only if it has the original's namespace and name, or with --make-backups.
 
@@ -74,7 +74,8 @@ func (f *clusterRestore) register(cmd *cobra.Command) {
 	flags.StringVar(&f.Cluster, "from-cluster", "", "source cluster, if the location has backups of several: NAME, NAMESPACE/NAME or a cluster ID")
 	flags.BoolVar(&f.makeBackups, "make-backups", false, "Kubernetes: enable backups for the new cluster (default: only if it has the original's name)")
 	flags.StringVar(&f.to, "to", "", "name of the new cluster")
-	flags.StringVar(&f.Backup, "backup", "", "name of the backup (default: the newest)")
+	flags.StringVar(&f.Backup, "backup", "", "name of the backup to restore, without later writes unless a time is given "+
+		"(default: the newest backup and the archived log after it)")
 	flags.Var(&f.at, "time", "restore to this point in time: "+momentForms)
 	flags.BoolVar(&f.shift, "shift-expiry", false, "give keys the TTL that they had left at the restore point (default: keep their original expiry times)")
 	flags.IntVar(&f.Nodes, "nodes", 0, "number of nodes (default: as recorded in the backup, or 3)")
@@ -152,6 +153,8 @@ func (f *clusterRestore) what() string {
 	text += " in " + f.from.URL
 	if at := f.RestoreWish.At; at != 0 {
 		text += ", as of " + utc(at)
+	} else if f.Backup == "" {
+		text += ", and any archived log after it"
 	}
 	return text
 }

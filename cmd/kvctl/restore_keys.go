@@ -96,7 +96,11 @@ func (r *pastKeys) run(cmd *cobra.Command, t target.Target) error {
 	gone, changed := r.keepDifferent(was, is)
 	at := utc(cluster.MillisOf(r.at))
 	if r.dryRun || len(was) == 0 {
-		fmt.Fprintf(r.out, "since %s, %s deleted and %d changed; nothing was restored\n", at, units.Plural(gone, "key"), changed)
+		outcome := "nothing was restored"
+		if r.dryRun {
+			outcome = "dry run: " + outcome
+		}
+		fmt.Fprintf(r.out, "since %s, %s deleted and %d changed; %s\n", at, units.Plural(gone, "key"), changed, outcome)
 	} else {
 		back := r.session.newRestoring(cmd, t)
 		back.only = was

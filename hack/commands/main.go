@@ -58,7 +58,7 @@ func writeGroup(write func(...string), g struct{ name, title string }) {
 
 func row(name string, s *command.Spec) []string {
 	difference := s.Difference
-	if s.Flags&command.ClusterOnly != 0 {
+	if s.Flags&command.ClusterOnly != 0 && !strings.HasPrefix(difference, "Always fails") {
 		difference = strings.TrimSpace("Cluster port only. " + difference)
 	}
 	full := strings.ToUpper(name)

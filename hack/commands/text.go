@@ -24,5 +24,6 @@ var missing = []struct{ commands, why string }{
 	{"BGREWRITEAOF BGSAVE LASTSAVE SAVE", "Every write is durable when it is acknowledged; there is nothing to save."},
 	{"FAILOVER PSYNC REPLCONF REPLICAOF RESTORE-ASKING SLAVEOF SYNC", "Replication, failover and rebalancing are automatic. Use DUMP and RESTORE to copy keys to or from Redis."},
 	{"ACL", "There is one user, default, without a password."},
-	{"DEBUG LATENCY LOLWUT MODULE MONITOR SHUTDOWN SLOWLOG", "Monitor and manage nodes with metrics, kvctl and Kubernetes."},
+	{"DEBUG LATENCY MODULE MONITOR SHUTDOWN SLOWLOG", "Monitor and manage nodes with metrics, kvctl and Kubernetes."},
+	{"LOLWUT", "It only prints artwork. Use INFO server for the version."},
 }

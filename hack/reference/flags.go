@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -25,23 +26,37 @@ func flagsPage(programs string) (string, error) {
 		}
 		fmt.Fprintf(out, "\n## %s\n\n```text\n%s\n```\n", p.title, text)
 	}
-	commands, err := exec.Command(filepath.Join(programs, "kvctl"), "__complete", "").Output()
+	if err := writeSubcommands(out, programs, nil); err != nil {
+		return "", err
+	}
+	return out.String(), nil
+}
+
+// writeSubcommands renders the help text of the kvctl commands below parent, down to the second level.
+func writeSubcommands(out *strings.Builder, programs string, parent []string) error {
+	commands, err := exec.Command(filepath.Join(programs, "kvctl"), slices.Concat([]string{"__complete"}, parent, []string{""})...).Output()
 	if err != nil {
-		return "", fmt.Errorf("kvctl's commands: %w", err)
+		return fmt.Errorf("kvctl's commands: %w", err)
 	}
 	for line := range strings.Lines(string(commands)) {
 		name, _, found := strings.Cut(line, "\t")
 		if !found || name == "help" || name == "completion" {
 			continue
 		}
-		text, err := help(programs, "kvctl", name)
+		path := slices.Concat(parent, []string{name})
+		text, err := help(programs, "kvctl", path...)
 		if err != nil {
-			return "", err
+			return err
 		}
 		text, _, _ = strings.Cut(text, "\nGlobal Flags:") // already listed under kvctl
-		fmt.Fprintf(out, "\n### kvctl %s\n\n```text\n%s\n```\n", name, strings.TrimSpace(text))
+		fmt.Fprintf(out, "\n### kvctl %s\n\n```text\n%s\n```\n", strings.Join(path, " "), strings.TrimSpace(text))
+		if len(parent) == 0 && strings.Contains(text, "\nAvailable Commands:") {
+			if err := writeSubcommands(out, programs, path); err != nil {
+				return err
+			}
+		}
 	}
-	return out.String(), nil
+	return nil
 }
 
 func help(programs, name string, arguments ...string) (string, error) {

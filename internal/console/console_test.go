@@ -221,7 +221,7 @@ func TestAPlanNamesTheCommands(t *testing.T) {
 	}
 	require.NoError(t, json.Unmarshal(w.Body.Bytes(), &p))
 	require.Equal(t, 3, p.NodesAfter)
-	require.Equal(t, []string{"kvctl addnode", "kvctl setcopies 3"}, p.Commands)
+	require.Equal(t, []string{"kvctl addnode", "kvctl setreplica 3"}, p.Commands)
 	require.Equal(t, []placed{{To: 16383, Before: []int{0, 1}, After: []int{0, 1, 2}}}, p.Partitions)
 	require.InDelta(t, stepTime.Seconds(), p.Seconds, 1e-9)
 	require.Contains(t, get(h, "/console/api/plan?nodes=9&copies=2", "*/*").Body.String(), `["for i in $(seq 7); do kvctl addnode; done"]`)

@@ -70,7 +70,7 @@ func placesOf(f *forecast.Forecast) []placed {
 
 // commandsFor returns what somebody types to have a plan carried out.
 func commandsFor(program string, o *target.Observation, f *forecast.Forecast) (commands []string) {
-	copies := fmt.Sprintf("%ssetcopies %d", program, f.CopiesAfter)
+	copies := fmt.Sprintf("%ssetreplica %d", program, f.CopiesAfter)
 	commands = []string{}
 	if f.CopiesAfter < f.CopiesBefore { // fewer nodes may not be enough for the copies before
 		commands = append(commands, copies)

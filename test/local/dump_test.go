@@ -78,7 +78,7 @@ func TestWhatIsDumpedIsRestoredWhole(t *testing.T) {
 	out, code = c.exitCode("", "get", "new", "--at", "good")
 	require.Equal(t, 1, code, out)
 	changes := c.must("restore-keys", "--prefix", "", "--at", "good", "--dry-run")
-	require.Regexp(t, `^changed cart\ndeleted jobs\nsince .* UTC, 1 key deleted and 1 changed; nothing was restored\n$`, changes)
+	require.Regexp(t, `^changed cart\ndeleted jobs\nsince .* UTC, 1 key deleted and 1 changed; dry run: nothing was restored\n$`, changes)
 	require.Contains(t, c.must("restore-keys", "--prefix", "", "--at", "latest"), "2 keys restored as of")
 	require.Equal(t, "new -> 1\n", c.must("get", "new"), "what came later stays")
 	c.must("redis", "DEL", "new")

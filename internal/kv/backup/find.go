@@ -143,7 +143,7 @@ func notCovered(whole []cluster.Backup, at cluster.Millis) error {
 	}
 	return &cluster.BackupProblem{
 		Reason:  cluster.BackupNotCovered,
-		Message: fmt.Sprintf("%s cannot be restored: choose %s", moment(at), strings.Join(choices, ", or ")),
+		Message: fmt.Sprintf("%s is outside the restorable range: choose %s", moment(at), strings.Join(choices, ", or ")),
 	}
 }
 

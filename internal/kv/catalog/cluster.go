@@ -136,5 +136,9 @@ var clusterChanges = []*command.Spec{
 }
 
 func clusterChange(name, syntax string, arity int, since, summary string) *command.Spec {
-	return &command.Spec{Name: name, Syntax: syntax, Arity: arity, Flags: command.Admin | command.Stale | command.NoAsyncLoading | command.ClusterOnly, Since: since, Summary: summary}
+	return &command.Spec{
+		Name: name, Syntax: syntax, Arity: arity, Since: since, Summary: summary,
+		Flags:      command.Admin | command.Stale | command.NoAsyncLoading | command.ClusterOnly,
+		Difference: "Always fails: the coordinator manages nodes, slots and replicas.",
+	}
 }

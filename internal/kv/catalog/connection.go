@@ -166,7 +166,7 @@ var connectionCommands = []*command.Spec{
 				Summary: "Turns on or off the invalidation messages for client-side caching.",
 				Difference: "An invalidation arrives a few milliseconds after the change, and within one second even if nodes or the " +
 					"network between them fail. It may be sent when no key has changed, and then covers all keys (null). A script counts " +
-					"as reading all of its keys.",
+					"as reading its declared keys and any others that it reads.",
 			},
 			{
 				Name: "trackinginfo", Arity: 2,

@@ -54,6 +54,9 @@ func (p *Plan) addEverything(commands []*Call, inPlace bool) (locks bool, proble
 		partitions := p.router.concerned(c.Spec, c.Args)
 		if _, listed := c.Spec.NamesAsked(c.Args); !inPlace && !listed && len(partitions) > 0 {
 			asked, _ := Asked(c.Spec, c.Args)
+			if asked.FullName == "swapdb" {
+				return false, "ERR SWAPDB must be the only command in its transaction"
+			}
 			return false, "ERR '" + strings.ReplaceAll(asked.FullName, "|", " ") + "' affects all keys, and another command combines " +
 				"values from several partitions: " +
 				"use separate transactions, or a single-partition database (SELECT 1)"

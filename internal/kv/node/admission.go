@@ -212,10 +212,10 @@ func (a *admission) message(v capacity.Verdict) string {
 	case !a.hasPeers():
 		return command.ErrOOM // exactly as Redis
 	case v.Used < v.Limit:
-		return fmt.Sprintf("%s Node %s holds %s of at most %s, and the command adds %s.",
+		return fmt.Sprintf("%s Node %s uses %s of its %s limit, and the command adds %s.",
 			command.ErrOOM, v.Node, mebibytes(v.Used), mebibytes(v.Limit), mebibytes(v.Growth))
 	}
-	return fmt.Sprintf("%s Node %s holds %s of at most %s.", command.ErrOOM, v.Node, mebibytes(v.Used), mebibytes(v.Limit))
+	return fmt.Sprintf("%s Node %s uses %s of its %s limit.", command.ErrOOM, v.Node, mebibytes(v.Used), mebibytes(v.Limit))
 }
 
 // diskAdvice says what ends a refusal for lack of storage.

@@ -121,7 +121,7 @@ func TestAFullFollowerRefusesWritesUntilItIsGone(t *testing.T) {
 	small, others := followerOf(seats)
 	limitMemory(t, small, limit, seats...)
 	refusal := others[0].pipeline(100, func(i int) []string { return []string{"SETRANGE", strconv.Itoa(i), "1000000", "x"} })
-	require.Regexp(t, "^-"+regexp.QuoteMeta(command.ErrOOM+" Node "+small.name+" holds "), refusal)
+	require.Regexp(t, "^-"+regexp.QuoteMeta(command.ErrOOM+" Node "+small.name+" uses "), refusal)
 	require.Contains(t, others[1].do("COPY", "0", "copy"), "-OOM ")
 	require.Equal(t, ":1\r\n", others[1].do("DEL", "1"))
 	require.Equal(t, ":1\r\n", others[1].do("COPY", "0", "copy"))

@@ -27,7 +27,7 @@ func TestATransactionMayConcernAllKeys(t *testing.T) {
 		{[]string{"SET " + inDatabase(1, "k") + " v", "DBSIZE"}, "*2 +OK :1"},
 		{[]string{"ringkv.swapdb 0 1"}, "*1 +OK"},
 		{[]string{"GET k", "GET " + inDatabase(1, "d"), "DBSIZE"}, "*3 $1 v $1 4 :1"},
-		{[]string{"ringkv.swapdb 0 1", "DBSIZE"}, "-ERR 'swapdb' affects all keys, and"},
+		{[]string{"ringkv.swapdb 0 1", "DBSIZE"}, "-ERR SWAPDB must be the only command in its transaction"},
 		// What the keys hold is brought together.
 		{[]string{"FLUSHALL"}, "*1 +OK"},
 		{[]string{"SET a 1", "SET b 2", "RENAME a c", "DBSIZE", "ringkv.flushdb", "DBSIZE", "SET d 4", "RANDOMKEY"}, "*8 +OK +OK +OK :2 +OK :0 +OK $1 d"},

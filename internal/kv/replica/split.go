@@ -130,7 +130,7 @@ func (r *Replica) split(s *command.SplitOff, leader, index uint64) {
 	st.Unlock()
 	r.shape = Shape{Slots: lower, Splits: r.shape.Splits + 1, Last: s.Into}
 	r.SetPartitions(max(r.count.Load(), s.Into+1))
-	r.logger.Info("partition split", "index", index, "into", s.Into, "slots", upper)
+	r.logger.Info("partition split", "index", index, "into", s.Into, "slots", fmt.Sprintf("%d-%d", upper.First, upper.End-1))
 	r.statusOld = true
 	r.account() // before the new replica is counted, or its half would count twice
 	if !contains(r.config.Voters, r.id) {

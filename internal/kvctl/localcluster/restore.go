@@ -67,7 +67,13 @@ func (c *Cluster) findBackup(ctx context.Context) error {
 		case isAmbiguous(err):
 			return fmt.Errorf("restore failed, and no cluster was created: %w: add --restore-cluster", err)
 		case err == nil:
-			c.log.Info("restoring", "backup", found.Restore.Backup, "taken", time.UnixMilli(int64(found.Backup.Taken)).UTC(), "keys", found.Backup.Keys)
+			c.log.Info("restoring", "backup", found.Restore.Backup, "taken", time.UnixMilli(int64(found.Backup.Taken)).UTC(), "keys", found.Backup.Keys,
+				"restorePoint", time.UnixMilli(int64(max(found.Backup.Taken, found.Restore.Until))).UTC())
+			if found.Restore.Until != 0 && wanted.At == 0 {
+				c.log.Warn("restoring the newest backup and the archived log after it, including any deletions; "+
+					"use --restore-backup or --restore-time for an earlier state",
+					"backup", found.Restore.Backup, "restorePoint", time.UnixMilli(int64(found.Restore.Until)).UTC())
+			}
 			c.restore = &found.Restore
 			return nil
 		case !mayPass(err):

@@ -325,9 +325,9 @@ func (e *exam) durability() {
 // moreCopies says how to get three copies of every key, each on a node of its own.
 func (e *exam) moreCopies() string {
 	if missing := 3 - len(e.o.Nodes); missing > 0 {
-		return fmt.Sprintf("add %s first, each with PROGRAM addnode; then PROGRAM setcopies 3", units.Plural(missing, "node"))
+		return fmt.Sprintf("add %s first, each with PROGRAM addnode; then PROGRAM setreplica 3", units.Plural(missing, "node"))
 	}
-	return "PROGRAM setcopies 3"
+	return "PROGRAM setreplica 3"
 }
 
 func (e *exam) versions() {

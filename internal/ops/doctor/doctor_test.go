@@ -244,6 +244,6 @@ func TestWhatToDoIsSpelledAsItIsTyped(t *testing.T) {
 }
 
 func TestMoreCopiesNeedMoreNodes(t *testing.T) {
-	require.Equal(t, "add 2 nodes first, each with kvctl addnode; then kvctl setcopies 3", Examine(targettest.Observe(1, 1, 1), "kvctl ")[0].Advice)
-	require.Equal(t, "kvctl setcopies 3", Examine(targettest.Observe(3, 1, 1), "kvctl ")[0].Advice)
+	require.Equal(t, "add 2 nodes first, each with kvctl addnode; then kvctl setreplica 3", Examine(targettest.Observe(1, 1, 1), "kvctl ")[0].Advice)
+	require.Equal(t, "kvctl setreplica 3", Examine(targettest.Observe(3, 1, 1), "kvctl ")[0].Advice)
 }

@@ -31,7 +31,7 @@ var advice = map[string]string{
 	"ReplicaRefused":        "bring back the nodes that are down: the damaged replica is rebuilt from theirs",
 
 	// The wish cannot be granted.
-	"TooFewNodes":         "add nodes: PROGRAM addnode; or lower the replication factor: PROGRAM setcopies 1",
+	"TooFewNodes":         "add nodes: PROGRAM addnode; or lower the replication factor: PROGRAM setreplica 1",
 	"NotEnoughRoom":       "run more nodes: PROGRAM addnode; or give the nodes larger volumes or more memory",
 	"InvalidSpec":         "fix the field named in the message: KUBECTL edit OBJECT",
 	"PartitionsFixed":     "run the newest image on all nodes, or revert spec.partitions: KUBECTL edit OBJECT",

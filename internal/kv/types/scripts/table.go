@@ -14,7 +14,7 @@ const (
 	anyKey = command.KeyRW | command.KeyAccess | command.KeyUpdate
 
 	limits = "A script is limited to 15 million steps (about 250,000 writes), 64 MiB of memory and 512 MiB of added data. A script that " +
-		"exceeds a limit is stopped and its writes are rolled back. "
+		"exceeds the step or memory limit is stopped and its writes are rolled back. "
 	places = "In database 0, a script is fastest if it declares its keys and they share a hash tag; if it accesses other keys, it is " +
 		"rerun with those keys included. PUBLISH returns 0 in a script. "
 )

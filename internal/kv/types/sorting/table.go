@@ -15,7 +15,7 @@ const (
 )
 
 var difference = fmt.Sprintf("On the cluster port, a BY or GET pattern that contains * must start with the key's hash tag, "+
-	"such as {tag}, except in a single-partition database. Sorts at most %d elements, and the result is limited to %d MiB.", maxSorted, command.MaxReplyBytes>>20)
+	"such as {tag}, except in a single-partition database. Sorts at most 1,048,576 elements, and the result is limited to %d MiB.", command.MaxReplyBytes>>20)
 
 // sortFormat returns the format of batches from which on builds find what patterns name in databases above 0.
 func sortFormat(args [][]byte) int {
