@@ -14,7 +14,7 @@ export async function serve(client) {
         console.log(value === null ? "nil" : `value ${value}`);
       }
     } catch (e) {
-      console.log(`error ${e.name} ${e.message}`.replaceAll("\n", " "));
+      console.log(`error ${e.constructor.name} ${e.message}`.replaceAll("\n", " "));
     }
   }
   process.exit(0);
