@@ -19,9 +19,8 @@ import (
 	"github.com/ringkv/ringkv/client"
 )
 
-// TestNothingThatWasAcknowledgedIsLostWhenANodeDies: writers go on while a node is
-// stopped; every error says that the outcome is unknown, and what was acknowledged is
-// there.
+// Writers continue while a node is killed. Every error must report an unknown outcome, and every acknowledged write
+// must survive.
 func TestNothingThatWasAcknowledgedIsLostWhenANodeDies(t *testing.T) {
 	nodes, stop := startCluster(3)
 	defer stop()
@@ -61,7 +60,7 @@ func TestNothingThatWasAcknowledgedIsLostWhenANodeDies(t *testing.T) {
 	}
 }
 
-// TestAWatchGoesOnWithoutAGapWhenItsNodeDies: whichever node it was read from.
+// A watch must resume without a gap, whichever node was serving it.
 func TestAWatchGoesOnWithoutAGapWhenItsNodeDies(t *testing.T) {
 	nodes, stop := startCluster(3)
 	defer stop()
@@ -96,8 +95,7 @@ func TestAWatchGoesOnWithoutAGapWhenItsNodeDies(t *testing.T) {
 	wg.Wait()
 }
 
-// TestACounterGrowsExactlyOnceWhileANodeDies: no Increment fails, and none is executed
-// twice, though connections break with calls under way.
+// No Increment may fail or execute twice, even though connections break with calls in flight.
 func TestACounterGrowsExactlyOnceWhileANodeDies(t *testing.T) {
 	nodes, stop := startCluster(3)
 	defer stop()
@@ -127,8 +125,7 @@ func TestACounterGrowsExactlyOnceWhileANodeDies(t *testing.T) {
 	}
 }
 
-// TestAWriteWhoseAnswerIsLostIsExecutedOnce: the node does it, but nobody hears of it until
-// the call has been sent again.
+// The node executes the write but drops the response, so the client retries. The write must not execute again.
 func TestAWriteWhoseAnswerIsLostIsExecutedOnce(t *testing.T) {
 	nodes, stop := startCluster(1)
 	defer stop()
@@ -168,8 +165,7 @@ func TestAWriteWhoseAnswerIsLostIsExecutedOnce(t *testing.T) {
 	require.True(t, deleted, "the first attempt deleted it")
 }
 
-// TestABatchIsSentAgainForTheStepsThatWereNotExecuted: those of a partition without a
-// leader wait for one, and the others are not executed a second time.
+// Steps in a leaderless partition are retried until it has a leader. The other steps must not execute again.
 func TestABatchIsSentAgainForTheStepsThatWereNotExecuted(t *testing.T) {
 	nodes, stop := startCluster(3)
 	defer stop()
@@ -215,13 +211,13 @@ func TestAnIdempotencyKeyOfTheProgram(t *testing.T) {
 	require.ErrorIs(t, err, client.ErrInvalid)
 }
 
-// TestAWriteThatNobodyAnsweredHasAnUnknownOutcome when its time is over. A read was not
-// executed then.
+// A write that times out without a response has an unknown outcome. A read in the same situation is reported as not
+// executed.
 func TestAWriteThatNobodyAnsweredHasAnUnknownOutcome(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer l.Close()
-	go func() { // takes what it gets and hangs up
+	go func() { // accept requests and close without responding
 		for {
 			conn, err := l.Accept()
 			if err != nil {
@@ -252,7 +248,7 @@ func TestWhatCannotBeReachedWasNotExecuted(t *testing.T) {
 	c, err := client.New(l.Addr().String())
 	require.NoError(t, err)
 	defer c.Close()
-	// When the time ends in the middle of an attempt nobody can say.
+	// If the deadline expires during an attempt, the outcome is unknown, so try again.
 	require.Eventually(t, func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 		defer cancel()
@@ -261,7 +257,7 @@ func TestWhatCannotBeReachedWasNotExecuted(t *testing.T) {
 	}, time.Minute, time.Millisecond)
 }
 
-// TestACallThatWasGivenUpBeforeItBeganIsNotExecuted: nobody needs to look at the key.
+// A call canceled before it starts is reported as not executed, so the caller need not check the key.
 func TestACallThatWasGivenUpBeforeItBeganIsNotExecuted(t *testing.T) {
 	c, err := client.New(address)
 	require.NoError(t, err)
@@ -278,8 +274,7 @@ func TestACallThatWasGivenUpBeforeItBeganIsNotExecuted(t *testing.T) {
 	require.EqualError(t, err, "there is no such key", "once")
 }
 
-// TestAProxyWithHTTPSAndCredentials: calls go to nobody else, and what is no node's answer
-// ends them.
+// All calls must go through the proxy, and a response that does not come from a node must fail the call.
 func TestAProxyWithHTTPSAndCredentials(t *testing.T) {
 	var requests, unsigned atomic.Int64
 	node := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address})

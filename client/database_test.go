@@ -79,7 +79,7 @@ func TestEachDatabaseHasItsOwnKeys(t *testing.T) {
 	}
 }
 
-// older is a node of a build without databases: it takes every call for one about database 0.
+// older simulates a node version without databases, which applies every call to database 0.
 type older struct {
 	kvv1connect.UnimplementedKVHandler
 	written atomic.Int64

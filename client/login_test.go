@@ -17,7 +17,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rpc"
 )
 
-// guarded is a node with users of its own.
+// guarded wraps a node with its own set of users.
 type guarded struct {
 	*node.Node
 	users atomic.Pointer[access.Users]
@@ -39,14 +39,14 @@ func (g *guarded) ChangeUsers(_ context.Context, c cluster.ChangeUsers) (*cluste
 	return next.Status(), nil
 }
 
-// set changes a user.
+// set applies ACL rules to a user.
 func (g *guarded) set(t *testing.T, name string, rules ...string) {
 	t.Helper()
 	_, err := g.ChangeUsers(t.Context(), cluster.ChangeUsers{Set: []cluster.SetUser{{Name: name, Rules: rules}}})
 	require.NoError(t, err)
 }
 
-// guard serves the node of the examples to users, with TLS, so that clients stay there.
+// guard serves the examples' node with authentication. It uses TLS so that clients keep using this endpoint.
 func guard(t *testing.T) (*guarded, client.Options) {
 	g := &guarded{Node: single.node}
 	g.users.Store(access.Open())
@@ -90,8 +90,8 @@ func TestAClientLogsIn(t *testing.T) {
 	}
 }
 
-// TestAUserWhoMayNotSeeTheClusterNeedNot: any node serves any key. The map would lead to the open
-// port of the same node.
+// A user without permission to read the topology can still use the client, because any node serves any key. Here the
+// topology would point to the same node's unauthenticated port.
 func TestAUserWhoMayNotSeeTheClusterNeedNot(t *testing.T) {
 	g, _ := guard(t)
 	g.set(t, "joe", "on", ">secret", "~joe:*", "+@all", "-cluster")
@@ -110,7 +110,7 @@ func TestAUserWhoMayNotSeeTheClusterNeedNot(t *testing.T) {
 	}
 }
 
-// TestAPasswordChangesWhileTheProgramRuns: calls and watches go on with the new one.
+// Calls and watches must continue with the new password after a rotation.
 func TestAPasswordChangesWhileTheProgramRuns(t *testing.T) {
 	g, o := guard(t)
 	ctx := testContext(t)
@@ -147,7 +147,7 @@ func TestAPasswordChangesWhileTheProgramRuns(t *testing.T) {
 		if turn >= 2 {
 			next := "password" + string(change.Item.Value)
 			password.Store(&next)
-			g.set(t, "default", "off") // ends the watch
+			g.set(t, "default", "off") // terminates the watch
 			g.set(t, "default", "on", "resetpass", ">"+next)
 			write(string(rune('1' + turn)))
 		}

@@ -25,10 +25,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// address is that of a node of the cluster that the examples use.
+// address is the address of the node that the examples use.
 var address string
 
-// single is that node.
+// single is the node at address.
 var single *member
 
 func TestMain(m *testing.M) {
@@ -40,16 +40,16 @@ func TestMain(m *testing.M) {
 	}())
 }
 
-// member is a real node with its ports on the loopback interface.
+// member is a real node listening on the loopback interface.
 type member struct {
 	node      *node.Node
 	peer, api net.Listener
 	servers   []*http.Server
-	// answersToLose is how many writes are executed and not answered.
+	// answersToLose is the number of upcoming writes to execute without responding.
 	answersToLose atomic.Int64
 }
 
-// forgetful is a handler that loses answers.
+// forgetful wraps api to drop responses according to answersToLose.
 func (m *member) forgetful(api http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		read := strings.HasSuffix(r.URL.Path, "/Get") || strings.HasSuffix(r.URL.Path, "/Cluster")
@@ -69,8 +69,7 @@ func (m *member) stop() {
 	m.node.Close()
 }
 
-// startCluster starts nodes that hold eight partitions together, each up to three
-// times.
+// startCluster starts a cluster with eight partitions and up to three replicas of each.
 func startCluster(nodes int) ([]*member, func()) {
 	dir := must(os.MkdirTemp("", "ringkv-client-"))
 	members := make([]*member, nodes)
@@ -83,7 +82,7 @@ func startCluster(nodes int) ([]*member, func()) {
 		m.node = must(node.Open(node.Options{
 			FS: vfs.OS{}, Dir: filepath.Join(dir, fmt.Sprint(i)), Name: fmt.Sprint("n", i), PeerAddress: m.peer.Addr().String(),
 			HTTPAddress: m.api.Addr().String(), Logger: slog.New(slog.DiscardHandler),
-			Log: wal.Options{SegmentBytes: 1 << 20}, // a large file takes half a second to prepare
+			Log: wal.Options{SegmentBytes: 1 << 20}, // preallocating a large segment takes half a second
 		}))
 		peers := http.NewServeMux()
 		peers.Handle("/peer/", m.node.Transport().Handler())
@@ -121,7 +120,7 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// kill ends a node without any farewell.
+// kill stops a node abruptly, without a graceful shutdown.
 func (m *member) kill(t *testing.T) {
 	for _, s := range m.servers {
 		s.Close()
@@ -129,7 +128,7 @@ func (m *member) kill(t *testing.T) {
 	require.NoError(t, m.node.Close())
 }
 
-// connectTo returns a client that knows these nodes at first.
+// connectTo returns a client seeded with the given nodes.
 func connectTo(t *testing.T, nodes ...*member) *client.Client {
 	var addresses []string
 	for _, m := range nodes {
@@ -141,7 +140,7 @@ func connectTo(t *testing.T, nodes ...*member) *client.Client {
 	return c
 }
 
-// testContext bounds what a test waits for.
+// testContext returns a context that bounds a test's waits.
 func testContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	rpc "connectrpc.com/connect" // connect is a function of the examples
+	rpc "connectrpc.com/connect" // the examples declare a function named connect
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"

@@ -16,29 +16,29 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// apiPatience is how long a request is sent again to one node after the other.
+// apiRetryTimeout is how long a request is retried across nodes.
 const apiPatience = 15 * time.Second
 
-// api makes plain HTTP requests to whichever node answers. It is safe for concurrent use.
+// apiClient sends HTTP API requests to any node that responds. It is safe for concurrent use.
 type api struct {
 	session *session
 	target  target.Target
-	// database is that of the keys.
+	// database is the database that requests apply to.
 	database int
-	at       time.Time // the moment that reads are about; zero: now
+	at       time.Time // point in time for reads; zero means now
 
-	mu      sync.Mutex // also of the session's login
-	address string     // of the node that answered last; "": ask which are there
+	mu      sync.Mutex // also guards the session's login
+	address string     // current node; "" means pick one
 	asked   int
 }
 
-// manyAtOnce is oneNode for as many requests as a restore makes.
+// pooledHTTPClient is like noRedirectClient, but keeps enough idle connections for a restore.
 var manyAtOnce = &http.Client{
 	Transport:     &http.Transport{MaxIdleConnsPerHost: restorers, IdleConnTimeout: time.Minute},
 	CheckRedirect: oneNode.CheckRedirect,
 }
 
-// apiRefusal is an error that a node answered with.
+// apiError is an error response from a node.
 type apiRefusal struct {
 	Status  int    `json:"-"`
 	Reason  string `json:"reason"`
@@ -48,13 +48,13 @@ type apiRefusal struct {
 // Error implements error.
 func (r *apiRefusal) Error() string { return r.Message }
 
-// passes tells whether the same request may succeed later, or at another node.
+// isRetryable reports whether the request may succeed later or on another node.
 func (r *apiRefusal) passes() bool {
 	return r.Reason == "NOT_EXECUTED" || r.Reason == "OUTCOME_UNKNOWN" || r.Reason == "" && r.Status >= 500
 }
 
-// do makes a request and returns the answer, whose body the caller closes. A write has an idempotency
-// key, so that it is executed once even if several nodes get it.
+// do sends a request, retrying on other nodes as needed. The caller must close the response body. Writes carry an
+// idempotency key, so they execute once even if several nodes receive them.
 func (a *api) do(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
 	key, began, uncertain := rand.Text(), time.Now(), false
 	for {
@@ -82,8 +82,7 @@ func (a *api) do(ctx context.Context, method, path string, body []byte) (*http.R
 	}
 }
 
-// write is do for requests whose answer says no more than that it is done. It is read, so that the connection is
-// good for another request.
+// write is like do, but discards the response. It drains the body so that the connection can be reused.
 func (a *api) write(ctx context.Context, method, path string, body []byte) error {
 	response, err := a.do(ctx, method, path, body)
 	if err != nil {
@@ -93,7 +92,7 @@ func (a *api) write(ctx context.Context, method, path string, body []byte) error
 	return response.Body.Close()
 }
 
-// try sends the request to one node. sent tells whether it can have arrived.
+// try sends the request to one node. sent reports whether it may have arrived.
 func (a *api) try(ctx context.Context, method, path string, body []byte, key string) (_ *http.Response, sent bool, _ error) {
 	address, l, err := a.node(ctx)
 	if err != nil {
@@ -127,7 +126,7 @@ func (a *api) try(ctx context.Context, method, path string, body []byte, key str
 	return nil, true, answer
 }
 
-// node returns whom to ask, and who to log in as.
+// node returns the address and credentials for the next request.
 func (a *api) node(ctx context.Context) (string, respclient.Login, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -143,7 +142,7 @@ func (a *api) node(ctx context.Context) (string, respclient.Login, error) {
 	return a.address, l, err
 }
 
-// forget makes the next request go to another node.
+// resetNode makes the next request go to another node.
 func (a *api) forget() {
 	a.mu.Lock()
 	a.address = ""

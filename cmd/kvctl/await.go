@@ -11,26 +11,25 @@ import (
 )
 
 const (
-	// awaitEvery is the pause between two looks while a change is awaited, sayEvery
-	// the shortest between two lines about it.
+	// pollInterval is the time between observations while waiting for a change, and printInterval is the minimum time
+	// between progress lines.
 	awaitEvery = 500 * time.Millisecond
 	sayEvery   = 2 * time.Second
-	// blindFor is how long the way to the cluster may be closed while a change is
-	// awaited: it is when machines are emptied that API servers move, too.
+	// maxUnreachable is how long the cluster may be unreachable during a wait. Draining a machine can also move an API
+	// server.
 	blindFor = time.Minute
 )
 
-// waiting is how a command awaits what it asked for.
+// waiter waits for a requested change to complete.
 type waiting struct {
 	target target.Target
 	out    io.Writer
-	// goesOn says what happens even if nobody awaits it, for Ctrl-C: "kv-1 gets its
-	// new volume all the same".
+	// cancelNote tells the user what continues if the wait is abandoned, such as "kv-1 still gets a new volume".
 	goesOn string
 }
 
-// until looks again and again until left is empty: it is what the observation still
-// lacks, and is printed when it changes. The result is the last observation.
+// until polls the cluster until pending returns "", and returns the last observation. pending describes the remaining
+// work, which is printed when it changes.
 func (a *waiting) until(ctx context.Context, left func(*target.Observation) string) (*target.Observation, error) {
 	var said string
 	var at, blind time.Time

@@ -29,17 +29,18 @@ The nodes store backups in the location set by "kvctl local --backup" or by spec
 	return cmd
 }
 
-// backups is a run of one of these commands.
+// backupRun is the state of one backup subcommand.
 type backups struct {
 	cluster.BackupAdmin
 	cmd     *cobra.Command
 	program string // see session.program
 	status  *cluster.BackupsStatus
-	id      string    // of the cluster
-	now     time.Time // when it was observed
+	id      string    // cluster ID
+	now     time.Time // time of the observation
 }
 
-// onBackups makes the RunE of a command about the backups that the cluster has or could have.
+// withBackups returns a RunE that loads the backup status and calls run. It fails if the cluster has no backup
+// location.
 func (s *session) onBackups(out *output, run func(b *backups, args []string) error) func(*cobra.Command, []string) error {
 	return s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
 		if err := out.check(); err != nil {
@@ -63,7 +64,7 @@ func (s *session) onBackups(out *output, run func(b *backups, args []string) err
 	})
 }
 
-// switchOn says how a cluster gets backups.
+// enableBackupsHint explains how to enable backups for the cluster.
 func switchOn(o *target.Observation, program string) string {
 	if o.Object != "" {
 		return fmt.Sprintf("set spec.backup.url: kubectl -n %s edit %s", o.Namespace, o.Object)
@@ -71,7 +72,7 @@ func switchOn(o *target.Observation, program string) string {
 	return "restart it with --backup, for example --backup file:///var/backups/ringkv"
 }
 
-// waitFlag makes a command wait for what it began, unless it is told not to.
+// waitFlag adds the --wait flag, which defaults to true.
 func waitFlag(cmd *cobra.Command) *bool {
 	return cmd.Flags().Bool("wait", true, "wait for completion; with --wait=false, return once the operation has started")
 }
@@ -173,10 +174,10 @@ One node reads the backup, a part at a time, and keeps serving clients.`,
 	return cmd
 }
 
-// latest stands for the newest backup that is whole.
+// latest refers to the newest complete backup.
 const latest = "latest"
 
-// instead names the newest backup that is not known to be damaged, as the end of a sentence.
+// suggestAlternative returns a message suffix that names the newest backup not known to be damaged.
 func (b *backups) instead() string {
 	if good := target.Newest(b.status); good != nil {
 		return fmt.Sprintf("; the newest good backup is %s, taken %s", good.Name, utc(good.Taken))
@@ -184,15 +185,15 @@ func (b *backups) instead() string {
 	return fmt.Sprintf("; there is no other backup: create one with %sbackup now", b.program)
 }
 
-// lostAfter is how long the nodes may say nothing of work that they have begun.
+// backupStallTimeout is how long a started operation may be missing from the status before it is considered lost.
 const lostAfter = 90 * time.Second
 
-// await follows work with a backup, and returns the backup when it is as it should be.
+// await shows the progress of a backup operation, and returns the backup once done reports true for it.
 func (b *backups) await(p *cluster.BackupProgress, what string, done func(*cluster.Backup) bool) (*cluster.Backup, error) {
 	ctx := b.cmd.Context()
 	tell := newTeller(b.cmd.ErrOrStderr(), what)
 	defer tell.clear()
-	alive := time.Now() // when it was last seen to go on
+	alive := time.Now() // when the operation was last seen running
 	for {
 		s, err := b.BackupsStatus(ctx)
 		switch {
@@ -298,7 +299,7 @@ With --from, no cluster is needed: the command reads the location directly and l
 	return cmd
 }
 
-// printBackupTable is for people: times are in the zone of now.
+// printBackupTable prints backups as a table, with times in the time zone of now.
 func printBackupTable(w io.Writer, backups []cluster.Backup, now time.Time, all, wide bool) error {
 	clock := func(m cluster.Millis) string { return localTime(m, now) }
 	zone := " (" + now.Format("MST") + ")"
@@ -339,7 +340,8 @@ func printBackupTable(w io.Writer, backups []cluster.Backup, now time.Time, all,
 	return nil
 }
 
-// printOutlook says what is under way, what comes next, and what is wrong.
+// printBackupSummary prints the running operation, the latest restore point, the next scheduled backup and any
+// problems.
 func printOutlook(w io.Writer, b *backups) error {
 	s, now := b.status, b.now
 	if r := s.Running; r != nil {

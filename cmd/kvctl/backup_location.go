@@ -31,7 +31,7 @@ func (f *locationFlags) register(cmd *cobra.Command) {
 		"with --from: directory with the files accessKeyID, secretAccessKey and, if needed, ca.crt (default: the standard AWS credential chain)")
 }
 
-// orElse returns a RunE that lists the location if one is given, and calls onCluster otherwise.
+// listOr returns a RunE that lists the location if one is given, and calls onCluster otherwise.
 func (f *locationFlags) orElse(
 	out *output, all *bool, onCluster func(*cobra.Command, []string) error,
 ) func(*cobra.Command, []string) error {
@@ -49,7 +49,7 @@ func (f *locationFlags) orElse(
 	}
 }
 
-// listedLocation is the output for programs.
+// listedLocation is the JSON and YAML output for a location.
 type listedLocation struct {
 	cluster.BackupLocation
 	Backups []cluster.Backup `json:"backups,omitempty"`
@@ -78,7 +78,7 @@ func (f *locationFlags) list(cmd *cobra.Command, out *output, all bool) error {
 	return printBackupTable(w, l.Backups, now, all, out.wide())
 }
 
-// read returns the selected clusters and, if that is a single one, its backups.
+// read returns the selected clusters and, if there is exactly one, its backups.
 func (f *locationFlags) read(cmd *cobra.Command) (l listedLocation, err error) {
 	defer showProgress(cmd.ErrOrStderr(), func() string { return "reading " + f.from.URL })()
 	place, err := backup.OpenPlace(f.from.BackupPlace, f.credentials)
@@ -110,7 +110,7 @@ func printSources(w io.Writer, sources []cluster.BackupSource, now time.Time) er
 	return t.print(w, columnsOf(w))
 }
 
-// localTime formats a time in the zone of now; 0 is "".
+// localTime formats m in the time zone of now. It returns "" for zero.
 func localTime(m cluster.Millis, now time.Time) string {
 	if m == 0 {
 		return ""

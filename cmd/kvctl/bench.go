@@ -29,11 +29,11 @@ type benchFlags struct {
 	keep         bool
 	yes          bool
 	quiet        bool
-	json         string // a file, like the pictures
+	json         string // output file, like svg and png
 	svg, png     string
 
-	title string // of what is measured
-	here  bool   // it runs on this machine
+	title string // names the server under test
+	here  bool   // the server runs on this machine
 }
 
 func newBenchCommand(s *session) *cobra.Command {
@@ -108,7 +108,7 @@ func (f *benchFlags) run(cmd *cobra.Command, s *session, args []string) (err err
 	}
 	f.chooseKeys()
 	f.title, f.here = strings.Join(args, ", "), onThisMachine(args)
-	var cluster target.Target // nil: any server
+	var cluster target.Target // nil for an arbitrary Redis server
 	if o.Addresses = args; len(args) == 0 {
 		if err := f.findNodes(cmd.Context(), s); err != nil {
 			return err
@@ -149,8 +149,7 @@ func (f *benchFlags) run(cmd *cobra.Command, s *session, args []string) (err err
 	return f.report(cmd.OutOrStdout(), result)
 }
 
-// report writes the files first: they are there even if nobody reads the text to its
-// end.
+// report writes the result. Files come first, so that they exist even if standard output is closed early.
 func (f *benchFlags) report(w io.Writer, result *bench.Result) error {
 	b, err := json.MarshalIndent(result, "", "  ")
 	if err != nil {
@@ -188,7 +187,7 @@ func (f *benchFlags) report(w io.Writer, result *bench.Result) error {
 	return err
 }
 
-// findNodes makes all nodes that answer those to be measured.
+// findNodes points the benchmark at all nodes that are up.
 func (f *benchFlags) findNodes(ctx context.Context, s *session) error {
 	o, err := s.observe(ctx)
 	if err != nil {
@@ -200,14 +199,14 @@ func (f *benchFlags) findNodes(ctx context.Context, s *session) error {
 		port = target.ClusterRESP
 	}
 	for i := range o.Nodes {
-		f.here = f.here || o.Nodes[i].Up() && o.Nodes[i].PID != 0 // kvctl local started it
+		f.here = f.here || o.Nodes[i].Up() && o.Nodes[i].PID != 0 // started by kvctl local
 	}
 	f.options.Addresses, f.options.Reach, err = s.addresses(ctx, o, port)
 	return err
 }
 
-// addresses returns where a port of each node is that answers. For the cluster port, reach has the same
-// by the names that the cluster itself uses.
+// addresses returns the address of the given port on each node that is up. For the cluster port, reach maps each
+// advertised address to the one reachable from this machine.
 func (s *session) addresses(ctx context.Context, o *target.Observation, port target.Port) (all []string, reach map[string]string, err error) {
 	if port == target.ClusterRESP {
 		reach = map[string]string{}
@@ -232,7 +231,7 @@ func (s *session) addresses(ctx context.Context, o *target.Observation, port tar
 	return all, reach, nil
 }
 
-// parseRange reads "128" or "64-1024".
+// parseRange parses "128" or "64-1024".
 func parseRange(text string) (low, high int, err error) {
 	from, to, isRange := strings.Cut(text, "-")
 	if !isRange {

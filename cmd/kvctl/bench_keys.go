@@ -16,16 +16,16 @@ import (
 )
 
 const (
-	// keptPrefix is that of keys that outlive a benchmark.
+	// keptPrefix is the prefix of keys that are kept between runs.
 	keptPrefix = "bench:"
 	// benchExpiry is how long keys outlive a benchmark that could not delete them.
 	benchExpiry = time.Hour
-	// cleanTime bounds the deletion: who pressed Ctrl-C does not wait for long.
+	// cleanupTimeout bounds the deletion of keys, so that Ctrl-C does not lead to a long wait.
 	cleanTime = time.Minute
 )
 
-// chooseKeys gives the benchmark keys of its own, which go by themselves if it cannot
-// delete them.
+// chooseKeys picks the key prefix. Unless the keys are kept, it also sets a TTL so that they expire if the cleanup
+// fails.
 func (f *benchFlags) chooseKeys() {
 	o, kept := &f.options, f.keep || f.noFill
 	if !kept {
@@ -40,7 +40,7 @@ func (f *benchFlags) chooseKeys() {
 	}
 }
 
-// announce says what will be written where, and asks if that is not this machine.
+// announce prints what will be written, and asks for confirmation if the server is remote.
 func (f *benchFlags) announce(cmd *cobra.Command, s *session) error {
 	o := &f.options
 	if !f.quiet || !f.here {
@@ -68,13 +68,13 @@ func (f *benchFlags) fill(cmd *cobra.Command) error {
 			left = "are kept"
 		}
 		err = fmt.Errorf("interrupted while writing: %s of %s were written and %s", units.Count(written.Load()), units.Plural(o.Keys, "key"), left)
-		// Those that come next may have been under way.
+		// Writes of the following keys may have been in flight.
 		o.Keys = min(o.Keys, int(written.Load())+o.Connections*max(o.Pipeline, 16))
 	}
 	return err
 }
 
-// clean deletes the keys, also after Ctrl-C. A second one ends it.
+// clean deletes the keys, even after Ctrl-C. A second Ctrl-C aborts it.
 func (f *benchFlags) clean(cmd *cobra.Command) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(cmd.Context()), cleanTime)
 	defer cancel()
@@ -84,7 +84,7 @@ func (f *benchFlags) clean(cmd *cobra.Command) {
 	}
 }
 
-// onEveryKey does work on all keys and shows how far it is.
+// forAllKeys runs work over all keys and shows its progress.
 func (f *benchFlags) onEveryKey(ctx context.Context, cmd *cobra.Command, work func(context.Context, bench.Options) error, what string, done *atomic.Int64) error {
 	o := f.options
 	o.Progress = func(keys int) { done.Store(int64(keys)) }
@@ -94,7 +94,7 @@ func (f *benchFlags) onEveryKey(ctx context.Context, cmd *cobra.Command, work fu
 	return work(ctx, o)
 }
 
-// onThisMachine tells whether all addresses are of the machine itself.
+// allLoopback reports whether addresses is not empty and contains only loopback addresses.
 func onThisMachine(addresses []string) bool {
 	for _, a := range addresses {
 		if !strings.HasPrefix(a, "127.") && !strings.HasPrefix(a, "localhost:") && !strings.HasPrefix(a, "[::1]:") {

@@ -16,7 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// collection is what a key holds that is no string, as the HTTP API writes and takes it.
+// collection is the HTTP API representation of a non-string value.
 type collection struct {
 	Key       string            `json:"key,omitempty"`
 	KeyBase64 string            `json:"keyBase64,omitempty"`
@@ -29,7 +29,7 @@ type collection struct {
 	Elements  []json.RawMessage `json:"elements"`
 }
 
-// isWrongType tells whether a node said that a key holds no string.
+// isWrongType reports whether err is a WRONGTYPE reply.
 func isWrongType(err error) bool {
 	answer, ok := errors.AsType[respclient.ServerError](err)
 	return ok && answer.Prefix() == "WRONGTYPE"
@@ -37,7 +37,7 @@ func isWrongType(err error) bool {
 
 func elementsPath(key string) string { return "/v1/elements/" + url.PathEscape(key) }
 
-// page reads elements of a key from a token on.
+// readPage reads one page of a key's elements, starting at token.
 func (a *api) page(ctx context.Context, key, token string) (*collection, error) {
 	path := elementsPath(key)
 	if token != "" {
@@ -55,7 +55,8 @@ func (a *api) page(ctx context.Context, key, token string) (*collection, error) 
 	return c, nil
 }
 
-// writeAll writes a collection of which the first page is there as one JSON object, an element a line.
+// writeCollection writes a whole collection as one JSON object, with one element per line. c is the first page; the
+// others are fetched as needed.
 func (a *api) writeAll(ctx context.Context, w io.Writer, key string, c *collection) error {
 	kind, err := json.Marshal(c.Type)
 	if err != nil {
@@ -81,11 +82,10 @@ func (a *api) writeAll(ctx context.Context, w io.Writer, key string, c *collecti
 	}
 }
 
-// mostPut is how many elements a request puts.
 const mostPut = 5000
 
-// putAll makes a key hold a collection that a person wrote, or writeAll. Only the first elements of a long one
-// replace what was there at one moment; the others follow.
+// putElements stores the JSON collection in text under key. A large collection is not written atomically: the first
+// request replaces the old value, and later requests append the remaining elements.
 func (a *api) putAll(ctx context.Context, key, text string, ttl time.Duration) (*collection, error) {
 	c := new(collection)
 	in := json.NewDecoder(strings.NewReader(text))
@@ -114,7 +114,7 @@ func (a *api) putAll(ctx context.Context, key, text string, ttl time.Duration) (
 	return c, nil
 }
 
-// putCollection is putAll for people: it returns what was put in a few words.
+// putCollection calls putElements and returns a short description of the stored value.
 func (s *session) putCollection(ctx context.Context, tr *keytrace.Trace, text string, ttl time.Duration) (string, error) {
 	c, err := (&api{session: s, target: s.open, database: tr.Database}).putAll(ctx, tr.Key, text, ttl)
 	if err != nil {

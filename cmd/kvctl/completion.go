@@ -8,11 +8,11 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// completionTime bounds what Tab waits for.
+// completionTimeout bounds the cluster requests for one completion.
 const completionTime = 2 * time.Second
 
-// completing asks the cluster for what Tab offers. It asks the person nothing, and what goes
-// wrong only leaves Tab with less to offer.
+// queryForCompletion runs ask against the cluster without prompting for a password. Errors are ignored and only result
+// in fewer candidates.
 func (s *session) completing(cmd *cobra.Command, ask func(context.Context) error) {
 	ctx, cancel := context.WithTimeout(cmd.Context(), completionTime)
 	defer cancel()
@@ -21,10 +21,10 @@ func (s *session) completing(cmd *cobra.Command, ask func(context.Context) error
 	}
 	s.mute = true
 	defer func() { s.mute = false }()
-	_ = ask(ctx) // see above
+	_ = ask(ctx) // best effort
 }
 
-// only makes a completion one of the first argument.
+// firstArgOnly restricts a completion function to the first argument.
 func only(complete cobra.CompletionFunc) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 {
@@ -79,11 +79,9 @@ func (s *session) userNames(cmd *cobra.Command, _ []string, _ string) (names []s
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
-// mostKeys is how many keys Tab offers.
 const mostKeys = 50
 
-// keyNames completes keys that are there. It looks through them for a moment only: with
-// millions of others, those that begin so may not be found.
+// keyNames completes existing keys. It scans only briefly, so it may miss matches in a large database.
 func (s *session) keyNames(cmd *cobra.Command, _ []string, begun string) (names []string, _ cobra.ShellCompDirective) {
 	s.completing(cmd, func(ctx context.Context) error {
 		names = s.findKeys(ctx, s.open, s.databaseOf(cmd), begun, mostKeys)
@@ -92,7 +90,7 @@ func (s *session) keyNames(cmd *cobra.Command, _ []string, begun string) (names 
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
-// prefixNames completes what many keys begin with, up to the next colon, slash or dot.
+// prefixNames completes key prefixes up to the next colon, slash or dot.
 func (s *session) prefixNames(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
 	var keys []string
 	s.completing(cmd, func(ctx context.Context) error {
@@ -102,7 +100,8 @@ func (s *session) prefixNames(cmd *cobra.Command, _ []string, begun string) ([]s
 	return prefixesOf(keys, begun), cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
 }
 
-// prefixesOf returns how keys go on after what they all begin with. They are in order.
+// prefixesOf returns the distinct prefixes that extend toComplete to the next separator. keys must be sorted and start
+// with toComplete.
 func prefixesOf(keys []string, begun string) (prefixes []string) {
 	for _, key := range keys {
 		end := strings.IndexAny(key[len(begun):], ":/.")

@@ -10,11 +10,11 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// errDeclined means that a person did not want it after all.
+// errDeclined means that the user did not confirm.
 var errDeclined = errors.New("canceled, nothing was changed")
 
-// confirm asks a person whether to do what was just announced. Scripts, which nobody could
-// answer for, go on.
+// confirm asks the user whether to proceed. Without a terminal, it proceeds without asking. In the interactive shell,
+// it fails and asks for --yes.
 func (s *session) confirm(cmd *cobra.Command) error {
 	if s.talking {
 		return usageError{errors.New("nothing was changed: pass --yes to confirm")}
@@ -26,7 +26,7 @@ func (s *session) confirm(cmd *cobra.Command) error {
 	fmt.Fprint(cmd.ErrOrStderr(), "Continue? [y/N] ")
 	answers := make(chan string, 1)
 	go func() {
-		line, _ := bufio.NewReader(in).ReadString('\n') // no answer is a no
+		line, _ := bufio.NewReader(in).ReadString('\n') // a read error counts as no
 		answers <- strings.ToLower(strings.TrimSpace(line))
 	}()
 	select {

@@ -82,7 +82,7 @@ Other kvctl commands find the cluster through the same --dir. addnode takes the 
 	return cmd
 }
 
-// peerFlags are those of kvnode with the same names, for the coordinator.
+// peerFlags configure the coordinator's peer TLS. They have the same names as kvnode's flags.
 type peerFlags struct {
 	files   pki.Files
 	name    string
@@ -97,7 +97,7 @@ func (f *peerFlags) register(s *pflag.FlagSet) {
 	s.BoolVar(&f.require, "require-peer-tls", false, "require TLS for all node connections; =false lets nodes return to plaintext (default: required once all nodes use TLS)")
 }
 
-// peers returns the coordinator's certificate, nil if it has none.
+// peers returns the coordinator's peer TLS settings, or nil if none are given.
 func (f *peerFlags) peers(s *pflag.FlagSet) (*localcluster.Peers, error) {
 	given := s.Changed("require-peer-tls")
 	if f.files == (pki.Files{}) && f.name == "" && !given {
@@ -110,7 +110,7 @@ func (f *peerFlags) peers(s *pflag.FlagSet) (*localcluster.Peers, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--peer-name: %w", err)
 	}
-	for _, file := range []*string{&f.files.Cert, &f.files.Key, &f.files.CA} { // other commands run elsewhere
+	for _, file := range []*string{&f.files.Cert, &f.files.Key, &f.files.CA} { // other commands run in other directories
 		if *file, err = filepath.Abs(*file); err != nil {
 			return nil, err
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// newDataCommands returns the commands for single keys.
+// newDataCommands returns the commands that read and write keys.
 func newDataCommands(s *session) []*cobra.Command {
 	about := []*cobra.Command{newPutCommand(s), newGetCommand(s), newDelCommand(s), newKeysCommand(s), newDumpCommand(s), newRestoreCommand(s), newRestoreKeysCommand(s)}
 	s.databaseFlag(about...)
@@ -26,8 +26,8 @@ type keyResult struct {
 	Status      string `json:"status"` // ok, missing, failed or unknown
 	Error       string `json:"error,omitempty"`
 	Value       string `json:"value,omitempty"`
-	ValueBase64 string `json:"valueBase64,omitempty"` // of a value that is no UTF-8
-	// Collection is what a key holds that is no string: the first 1,000 elements at most.
+	ValueBase64 string `json:"valueBase64,omitempty"` // if the value is not UTF-8
+	// Collection holds up to the first 1,000 elements of a non-string value.
 	Collection *collection `json:"collection,omitempty"`
 }
 
@@ -38,8 +38,8 @@ func (r *keyResult) fail(err error) {
 	}
 }
 
-// onKey makes the RunE of a command whose first argument is a key, which it locates
-// and, if announce, tells people where it is.
+// withKey returns a RunE that locates the key in the first argument and calls run. If announce is true, it first prints
+// the key's replicas.
 func (s *session) onKey(out *output, announce bool, run func(*cobra.Command, *keytrace.Trace, []string) error) func(*cobra.Command, []string) error {
 	return s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
 		if err := out.check(); err != nil {
@@ -224,7 +224,7 @@ func newRedisCommand(s *session) *cobra.Command {
 		Args: cobra.MinimumNArgs(1),
 	}
 	flags := cmd.Flags()
-	flags.SetInterspersed(false) // what follows the command is its own
+	flags.SetInterspersed(false) // later arguments belong to the Redis command
 	node := flags.String("node", "", "node to send the command to (default: the first that responds)")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("node", s.nodeNames))
 	timeout := durationFlag(flags, "timeout", redisTimeout, "how long to wait for the reply; does not apply to blocking commands such as BLPOP")

@@ -12,7 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// databaseValue is the number of a database on the command line.
+// databaseValue is a flag value for a database number.
 type databaseValue int
 
 // Set implements pflag.Value.
@@ -25,7 +25,7 @@ func (d *databaseValue) Set(text string) error {
 	return nil
 }
 
-// String implements pflag.Value. It is 0 unless somebody says otherwise.
+// String implements pflag.Value.
 func (d *databaseValue) String() string { return strconv.Itoa(int(*d)) }
 
 // Type implements pflag.Value.
@@ -34,8 +34,7 @@ func (d *databaseValue) Type() string { return "number" }
 const layoutUsage = "database layout of a new cluster: Spread (database 0 is sharded across all nodes; 1 to 15 use one partition each) " +
 	"or Whole (database 0 also uses one partition, for applications written for standalone Redis); cannot be changed later"
 
-// databaseFlag gives commands about keys the flag --db. In the shell it is the one that was
-// selected there, unless they say otherwise.
+// databaseFlag adds --db to the commands. In the shell, it defaults to the selected database.
 func (s *session) databaseFlag(commands ...*cobra.Command) {
 	for _, cmd := range commands {
 		d := databaseValue(s.database)
@@ -44,7 +43,7 @@ func (s *session) databaseFlag(commands ...*cobra.Command) {
 	}
 }
 
-// databaseOf returns what databaseFlag was given.
+// databaseOf returns the value of --db, or the session's database if cmd has no such flag.
 func (s *session) databaseOf(cmd *cobra.Command) int {
 	if f := cmd.Flags().Lookup("db"); f != nil {
 		if d, ok := f.Value.(*databaseValue); ok {
@@ -59,7 +58,7 @@ func (s *session) hasDatabase(cmd *cobra.Command) bool {
 	return cmd.Flags().Changed("db") || s.database != 0
 }
 
-// selectDatabase makes the commands of a new connection be about a database.
+// selectDatabase selects a database on a new connection.
 func selectDatabase(ctx context.Context, conn *respclient.Conn, database int) error {
 	if database == 0 {
 		return nil
@@ -68,14 +67,14 @@ func selectDatabase(ctx context.Context, conn *respclient.Conn, database int) er
 	return err
 }
 
-// selected remembers which database the shell's own connection is about, so that the
-// other commands, and the connection after it, are about the same.
+// trackSelect records the effect of a successful SELECT or RESET in the shell, so that other commands and later
+// connections use the same database.
 func (s *session) selected(words []string) {
 	switch {
 	case strings.EqualFold(words[0], "RESET"):
 		s.database = 0
 	case strings.EqualFold(words[0], "SELECT") && len(words) == 2:
-		s.database, _ = strconv.Atoi(words[1]) // the server took it
+		s.database, _ = strconv.Atoi(words[1]) // already validated by the server
 	}
 }
 

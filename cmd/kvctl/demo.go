@@ -47,7 +47,7 @@ The demo starts three nodes on this machine, in a new directory, and writes keys
 	return cmd
 }
 
-// The demo's cluster.
+// The size of the demo cluster.
 const (
 	demoNodes    = 3
 	demoNewNodes = 2
@@ -57,7 +57,7 @@ const (
 func (f *demoFlags) run(cmd *cobra.Command) (err error) {
 	options := localcluster.Options{
 		Nodes: demoNodes, ReplicationFactor: demoCopies, Port: f.port, Secure: f.secure,
-		Logger: slog.New(slog.DiscardHandler), // each stage says what happened
+		Logger: slog.New(slog.DiscardHandler), // the stages print their own output
 	}
 	if options.Binary, err = localcluster.FindBinary(f.binary); err != nil {
 		return err
@@ -96,15 +96,15 @@ func (f *demoFlags) run(cmd *cobra.Command) (err error) {
 	return newDemo(f, c, target.NewLocal(options.Dir), cmd.OutOrStdout(), cmd.ErrOrStderr()).play(ctx)
 }
 
-// account is what the demo has to say in the end.
+// demoReport is the summary printed at the end of the demo.
 type account struct {
 	began  time.Time
 	moved  moved
 	final  load.Account
-	phases []string // the stages under load
+	phases []string // names of the stages run under load
 }
 
-// play goes through the stages, while the cluster runs.
+// runStages runs the stages in order against the running cluster.
 func (d *demo) play(ctx context.Context) error {
 	if err := d.stage(ctx, "starting the nodes", d.start); err != nil {
 		return err

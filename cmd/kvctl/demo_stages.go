@@ -17,16 +17,16 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// demo is a run of the demo. Its stages are called one after the other.
+// demo is the state of one demo run. Its stages run sequentially.
 type demo struct {
 	flags   *demoFlags
 	cluster *localcluster.Cluster
-	folder  target.Target // the same, for its password
+	folder  target.Target // the same cluster, for its stored password
 	out     io.Writer
 	errOut  io.Writer
-	clear   func()              // takes away the line that says what goes on
-	load    *load.Load          // from fill on
-	status  localcluster.Status // after the last stage
+	clear   func()              // erases the progress line
+	load    *load.Load          // set by fill
+	status  localcluster.Status // as of the last stage
 	account account
 }
 
@@ -34,7 +34,7 @@ func newDemo(f *demoFlags, c *localcluster.Cluster, folder target.Target, out, e
 	return &demo{flags: f, cluster: c, folder: folder, out: out, errOut: errOut, account: account{began: time.Now()}}
 }
 
-// stage runs one stage within the patience.
+// stage runs one stage with a timeout.
 func (d *demo) stage(ctx context.Context, doing string, stage func(context.Context) error) error {
 	d.clear = showProgress(d.errOut, func() string { return doing })
 	defer d.clear()
@@ -47,7 +47,7 @@ func (d *demo) stage(ctx context.Context, doing string, stage func(context.Conte
 	return err
 }
 
-// troubles is what can be seen to be wrong.
+// diagnostics returns the known problems of the cluster and the load generator.
 func (d *demo) troubles() (errs []error) {
 	for _, b := range d.status.Blocked {
 		errs = append(errs, errors.New(b))
@@ -65,14 +65,13 @@ func (d *demo) troubles() (errs []error) {
 	return errs
 }
 
-// say prints a line of the story.
+// logf prints a line prefixed with the elapsed time.
 func (d *demo) say(format string, args ...any) {
 	d.clear()
 	fmt.Fprintf(d.out, "%5.1fs  %s\n", time.Since(d.account.began).Seconds(), fmt.Sprintf(format, args...))
 }
 
-// wait waits until the cluster is as wanted and the condition holds, both seen by
-// a look that began after the call.
+// wait blocks until a status observed after the call is ready and satisfies condition.
 func (d *demo) wait(ctx context.Context, condition func(*localcluster.Status) bool) error {
 	since := time.Now()
 	d.cluster.Rebalance()
@@ -83,7 +82,7 @@ func (d *demo) wait(ctx context.Context, condition func(*localcluster.Status) bo
 	return err
 }
 
-// asWanted is for waits that want no more than that.
+// noCondition makes wait require only that the cluster is ready.
 func asWanted(*localcluster.Status) bool { return true }
 
 func (d *demo) start(ctx context.Context) error {
@@ -134,8 +133,7 @@ func (d *demo) fill(ctx context.Context) error {
 	return nil
 }
 
-// underLoad marks a stage in the statistics and returns the longest pause in it,
-// in words.
+// underLoad runs stage as a named phase of the load statistics and returns its longest pause, formatted for display.
 func (d *demo) underLoad(name string, stage func() error) (pause string, err error) {
 	d.load.Phase(name)
 	d.account.phases = append(d.account.phases, name)
@@ -223,7 +221,7 @@ func (d *demo) readBack(ctx context.Context) error {
 	return nil
 }
 
-// moved counts copies that are where they were not before.
+// moveStats counts moved replicas and their keys.
 type moved struct {
 	partitions int
 	keys       uint64
@@ -233,7 +231,7 @@ func (m moved) String() string {
 	return fmt.Sprintf("%d replicas with %d keys moved", m.partitions, m.keys)
 }
 
-// noteMoves compares what the nodes hold now with what they held before.
+// recordMoves counts the replicas that have moved since before and adds them to the report.
 func (d *demo) noteMoves(before *localcluster.Status) moved {
 	held := make(map[cluster.NodeID]map[uint32]uint64)
 	for _, n := range before.Nodes {
@@ -255,7 +253,7 @@ func (d *demo) noteMoves(before *localcluster.Status) moved {
 
 func since(t time.Time) string { return short(load.MillisOf(time.Since(t))) }
 
-// String is the account for people.
+// String formats the report for display.
 func (a *account) String() string {
 	var b strings.Builder
 	stats, v := a.final.Stats, a.final.Verification

@@ -28,7 +28,7 @@ The exit code is 1 if a problem is found. Notes point out risks and operations i
 		s.seeBackups(cmd.Context(), o)
 		findings := doctor.Examine(o, s.program(cmd))
 		if findings == nil {
-			findings = []doctor.Finding{} // an empty list as data, too
+			findings = []doctor.Finding{} // encode as [] rather than null
 		}
 		done, err := out.data(w, map[string]any{"healthy": doctor.Healthy(findings), "findings": findings})
 		if !done {

@@ -42,7 +42,7 @@ A dump is not a point-in-time snapshot. It contains every key that exists for th
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("prefix", s.prefixNames))
 	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, _ []string) error {
 		d, done := s.newDumper(cmd, t, *prefix, time.Time{}), func() {}
-		if !isTerminal(cmd.OutOrStdout()) { // there the lines themselves show the progress
+		if !isTerminal(cmd.OutOrStdout()) { // on a terminal, the output itself shows progress
 			done = showProgress(cmd.ErrOrStderr(), func() string { return units.Plural(d.lines.Load(), "line") + " printed" })
 		}
 		err := d.run(cmd.Context(), cmd.OutOrStdout())
@@ -50,9 +50,9 @@ A dump is not a point-in-time snapshot. It contains every key that exists for th
 			return err
 		}
 		if d.isWholeCluster() {
-			if conn, err := s.connectRedis(cmd.Context(), t, ""); err == nil { // the dump does not depend on this port
+			if conn, err := s.connectRedis(cmd.Context(), t, ""); err == nil { // optional: the dump does not need this port
 				fmt.Fprint(cmd.ErrOrStderr(), notKeys(cmd.Context(), conn))
-				_ = conn.Close() // all is read
+				_ = conn.Close() // all replies were read
 			}
 		}
 		return d.incomplete()
@@ -68,7 +68,7 @@ type dumper struct {
 
 	out   *bufio.Writer
 	lines atomic.Int64
-	// stateless counts the streams that came without their state, and named has the first of them.
+	// stateless counts the streams dumped without their state, and statelessNames lists the first few.
 	stateless    int
 	named        []string
 	librariesErr error
@@ -80,7 +80,7 @@ func (s *session) newDumper(cmd *cobra.Command, t target.Target, prefix string, 
 
 func (d *dumper) isWholeCluster() bool { return d.allDatabases && d.prefix == "" }
 
-// run writes everything that can be read. Afterwards incomplete names the rest.
+// run writes everything that it can read. Call incomplete afterwards to find out what is missing.
 func (d *dumper) run(ctx context.Context, to io.Writer) (err error) {
 	d.out = bufio.NewWriter(to)
 	defer func() { err = errors.Join(err, d.out.Flush()) }()
@@ -107,7 +107,7 @@ func (d *dumper) run(ctx context.Context, to io.Writer) (err error) {
 	return nil
 }
 
-// hasOneDatabase recognizes the refusals of a cluster whose nodes are too old for databases.
+// hasOneDatabase reports whether err means that the nodes are too old to support multiple databases.
 func hasOneDatabase(err error) bool {
 	r, refused := errors.AsType[*apiRefusal](err)
 	return refused && (strings.HasPrefix(r.Message, "databases above 0") || strings.Contains(r.Message, `no parameter "db"`))
@@ -127,7 +127,7 @@ func (d *dumper) incomplete() error {
 	return errors.Join(missing...)
 }
 
-// dumpKeys is how many keys a request for a dump asks for.
+// dumpPageSize is the number of keys per dump request.
 const dumpKeys = 1000
 
 // writeKeys writes a database page by page, so that another node can take over when one fails.
@@ -140,7 +140,7 @@ func (d *dumper) writeKeys(ctx context.Context) error {
 			return err
 		}
 		next, err := d.copyLines(response.Body)
-		_ = response.Body.Close() // all is read, or it is broken
+		_ = response.Body.Close() // fully read or already failed
 		switch {
 		case errors.Is(err, errBrokenAnswer) && failures < 5 && ctx.Err() == nil:
 			failures++
@@ -155,7 +155,8 @@ func (d *dumper) writeKeys(ctx context.Context) error {
 
 var errBrokenAnswer = errors.New("the node's response was cut off")
 
-// copyLines copies whole lines, but not the last one if that names the next page, which it returns.
+// copyLines copies complete lines to the output. If the last line holds the next page token, it returns the token
+// instead of copying that line.
 func (d *dumper) copyLines(in io.Reader) (page string, err error) {
 	for lines := bufio.NewReaderSize(in, 64<<10); ; {
 		line, err := lines.ReadBytes('\n')
@@ -181,8 +182,8 @@ func (d *dumper) copyLines(in io.Reader) (page string, err error) {
 	}
 }
 
-// noteStateless counts a line that starts a stream without its state. Quotes are escaped inside of strings, so that the
-// patterns cannot match data.
+// noteStateless counts line if it starts a stream without its state. Quotes inside JSON strings are escaped, so the
+// patterns cannot match user data.
 func (d *dumper) noteStateless(line []byte) {
 	has := func(text string) bool { return bytes.Contains(line, []byte(text)) }
 	if !has(`"type":"stream"`) || has(`"stream":{`) || has(`"continued":true`) {
@@ -190,7 +191,7 @@ func (d *dumper) noteStateless(line []byte) {
 	}
 	const mostNamed = 10
 	if d.stateless++; d.stateless <= mostNamed {
-		_ = dumpfile.Each(bytes.NewReader(line), func(r *dumpfile.Record) error { // it is counted even without a name
+		_ = dumpfile.Each(bytes.NewReader(line), func(r *dumpfile.Record) error { // counted even if parsing fails
 			d.named = append(d.named, r.Name.String())
 			return nil
 		})

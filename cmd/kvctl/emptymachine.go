@@ -39,7 +39,8 @@ The machine stays cordoned. Other workloads are not moved: run kubectl drain for
 	return cmd
 }
 
-// emptyMachine looks at all clusters before it changes anything.
+// emptyMachine cordons a machine and moves the nodes of all given clusters off it. It checks every cluster before it
+// changes anything.
 func (k *keeping) emptyMachine(clusters []target.Keeper, machine string) error {
 	var each []*keeping
 	for _, c := range clusters {
@@ -74,8 +75,8 @@ func (k *keeping) emptyMachine(clusters []target.Keeper, machine string) error {
 	return nil
 }
 
-// placedOn returns the nodes that run on the machine or cannot run elsewhere, those that
-// are down first: without them nobody else may leave.
+// nodesOn returns the nodes that run on the machine or have a volume local to it. Nodes that are down come first,
+// because no other node can be moved until they have recovered.
 func (k *keeping) placedOn(machine string) (*target.Observation, []*target.Node, error) {
 	o, err := k.look()
 	if err != nil {
@@ -98,7 +99,7 @@ func (k *keeping) placedOn(machine string) (*target.Observation, []*target.Node,
 	return o, append(down, up...), nil
 }
 
-// leave moves the cluster's nodes off the machine, one at a time.
+// drain moves the cluster's nodes off the machine, one at a time.
 func (k *keeping) leave(machine string) error {
 	for {
 		o, nodes, err := k.placedOn(machine)
@@ -118,7 +119,7 @@ func (k *keeping) leave(machine string) error {
 	}
 }
 
-// evict moves a node whose volume can follow.
+// evict moves a node whose volume can be attached to another machine.
 func (k *keeping) evict(o *target.Observation, node string) error {
 	if err := k.spare(o, node); err != nil {
 		return err

@@ -14,20 +14,19 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-// The exit codes of kvctl, for scripts.
+// Exit codes of kvctl.
 const (
-	exitFailed      = 1 // the answer is no: no such key, something is wrong, a wish was refused
-	exitUsage       = 2 // the command line is wrong; nothing was done
-	exitUnreachable = 3 // the cluster, or every node of it, cannot be reached
-	exitUnknown     = 4 // a write may have been executed or not
+	exitFailed      = 1 // key not found, problem detected or request rejected
+	exitUsage       = 2 // invalid command line; nothing was done
+	exitUnreachable = 3 // the cluster or all of its nodes are unreachable
+	exitUnknown     = 4 // the outcome of a write is unknown
 )
 
-// errReported ends the process with exit code 1 when everything there is to say
-// has been printed.
+// errReported causes exit code 1 without a message, because the failure has already been printed.
 var errReported = errors.New("already reported")
 
-// stopped is what a command returns when ctx has ended meanwhile: who pressed Ctrl-C does not
-// need to hear which request that broke, but whether something may have been written.
+// simplifyCanceled replaces an error caused by Ctrl-C with a plain "stopped", since the interrupted request is of no
+// interest. It keeps errors that mean a write may have been executed.
 func stopped(ctx context.Context, err error) error {
 	if ctx.Err() == nil || !errors.Is(err, context.Canceled) || errors.Is(err, keytrace.ErrUnknown) {
 		return err
@@ -54,8 +53,7 @@ func exitCode(err error) int {
 	return exitFailed
 }
 
-// isCobraUsage recognises the errors in the command line that the library finds
-// where it can be told of no function to wrap them.
+// isCobraUsage reports whether err is one of the usage errors that cobra offers no hook to wrap.
 func isCobraUsage(err error) bool {
 	for _, beginning := range []string{"unknown command ", "required flag(s) ", "if any flags in the group "} {
 		if strings.HasPrefix(err.Error(), beginning) {
@@ -65,7 +63,7 @@ func isCobraUsage(err error) bool {
 	return false
 }
 
-// clearer says in one line what the library says of an unknown command, and what to do.
+// explainUnknownCommand rewrites cobra's unknown command error as one line with a suggestion.
 func clearer(err error) error {
 	if err == nil || !strings.HasPrefix(err.Error(), "unknown command ") {
 		return err
@@ -78,9 +76,8 @@ func clearer(err error) error {
 	return usageError{fmt.Errorf("%s: see %s --help", what, strings.Trim(program, `"`))}
 }
 
-// markUsageErrors completes all commands from cmd down: wrong flags and arguments are
-// usageErrors, help fits into a terminal, and Tab offers no files as arguments but where a
-// command wants some.
+// finalizeCommands configures cmd and its descendants: invalid flags and arguments become usageErrors, help text is
+// wrapped to helpColumns, and file completion is off unless a command enables it.
 func markUsageErrors(cmd *cobra.Command) {
 	cmd.SetUsageTemplate(strings.ReplaceAll(cmd.UsageTemplate(), ".FlagUsages |", fmt.Sprintf(".FlagUsagesWrapped %d |", helpColumns)))
 	markCommand(cmd)
@@ -97,7 +94,7 @@ func markCommand(cmd *cobra.Command) {
 			if check(cmd, args) == nil {
 				return nil
 			}
-			usage := strings.TrimPrefix(cmd.UseLine(), "shell ") // what is typed there
+			usage := strings.TrimPrefix(cmd.UseLine(), "shell ") // the prefix is not typed in the shell
 			if len(args) > 0 && !strings.Contains(cmd.Use, " ") {
 				return usageError{fmt.Errorf("unexpected argument %q; usage: %s", args[0], usage)}
 			}
@@ -109,14 +106,13 @@ func markCommand(cmd *cobra.Command) {
 	}
 }
 
-// helpColumns is what every terminal has room for.
+// helpColumns is the width of help text.
 const helpColumns = 80
 
-// fill breaks the lines of paragraphs anew, so that none is longer than that many
-// characters. Lines that begin with a blank stay as they are.
+// reflow rewraps the paragraphs of text to at most columns characters per line. Indented lines are left unchanged.
 func fill(text string, columns int) string {
 	var out []string
-	room := 0 // in the last line of the paragraph; 0 between two
+	room := 0 // columns left in the current line; 0 between paragraphs
 	for line := range strings.SplitSeq(text, "\n") {
 		if line == "" || line[0] == ' ' {
 			out, room = append(out, line), 0

@@ -39,7 +39,7 @@ Redis 7.0 or later and Valkey load the file from their data directory at startup
 		if args[0] == "-" {
 			return s.export(cmd, t, cmd.OutOrStdout(), "", *valkey)
 		}
-		// The name stands for a whole file only.
+		// Write to a temporary file, so that the final name never refers to a partial export.
 		file, err := os.CreateTemp(filepath.Dir(args[0]), filepath.Base(args[0])+".part-")
 		if err != nil {
 			return err
@@ -52,21 +52,21 @@ Redis 7.0 or later and Valkey load the file from their data directory at startup
 			err = os.Rename(file.Name(), args[0])
 		}
 		if err != nil {
-			_ = os.Remove(file.Name()) // the error says more
+			_ = os.Remove(file.Name()) // the original error matters more
 		}
 		return err
 	})
 	return cmd
 }
 
-// exported counts what a file has.
+// exportStats counts the contents of an exported file.
 type exported struct {
 	keys, bytes atomic.Int64
 	libraries   atomic.Int64
 	timed       atomic.Int64 // hashes with fields that expire
 }
 
-// export copies what a node sends, and reads it at the same time, so that it is known to be whole.
+// export copies a node's RDB stream to a writer, and parses it concurrently to verify that it is complete.
 func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name string, valkey bool) error {
 	conn, err := s.connectRedis(cmd.Context(), t, "")
 	if err != nil {
@@ -75,7 +75,7 @@ func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name
 	defer conn.Close()
 	stop := context.AfterFunc(cmd.Context(), func() { _ = conn.Close() })
 	defer stop()
-	all := int64(0) // nobody knows, if the user may not ask
+	all := int64(0) // stays 0 if the user may not run DBSIZE
 	if size, err := conn.Do(cmd.Context(), "DBSIZE"); err == nil {
 		all, _ = strconv.ParseInt(string(size.Text), 10, 64)
 	}

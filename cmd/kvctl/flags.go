@@ -13,17 +13,17 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// durationValue is a length of time on the command line: 30s, 5m or 1h30m. A number
-// alone is seconds, as in Redis' own commands.
+// durationValue is a flag value for a duration such as 30s, 5m or 1h30m. A plain number is in seconds, as in Redis
+// commands.
 type durationValue time.Duration
 
-// durationVar adds a flag for a length of time.
+// durationVar defines a duration flag stored in d.
 func durationVar(flags *pflag.FlagSet, d *time.Duration, name string, value time.Duration, usage string) {
 	*d = value
 	flags.Var((*durationValue)(d), name, usage)
 }
 
-// durationFlag is durationVar for a variable of its own.
+// durationFlag is like durationVar, but allocates the variable.
 func durationFlag(flags *pflag.FlagSet, name string, value time.Duration, usage string) *time.Duration {
 	d := new(time.Duration)
 	durationVar(flags, d, name, value, usage)
@@ -43,7 +43,7 @@ func (d *durationValue) Set(text string) error {
 	return nil
 }
 
-// String implements pflag.Value. What is zero is no default worth showing.
+// String implements pflag.Value. Zero is formatted as "0", which pflag omits from the help as a default.
 func (d *durationValue) String() string {
 	if *d == 0 {
 		return "0"
@@ -60,7 +60,7 @@ func (d *durationValue) String() string {
 // Type implements pflag.Value.
 func (d *durationValue) Type() string { return "duration" }
 
-// choice is a flag that takes one of a few words.
+// enumFlag is a flag value restricted to a fixed set of strings.
 type choice struct {
 	value string
 	of    []string
@@ -81,13 +81,13 @@ func (c *choice) String() string { return c.value }
 // Type implements pflag.Value.
 func (c *choice) Type() string { return "string" }
 
-// wantedOf says in words what flags of the library's own types take.
+// flagTypeDescriptions describes the valid values of pflag's built-in types.
 var wantedOf = map[string]string{
 	"int": "an integer", "int64": "an integer", "uint64": "a non-negative integer",
 	"float64": "a number", "bool": "true or false",
 }
 
-// explainFlag says what is wrong with a flag, and what to do.
+// explainFlag rewrites a flag parsing error to say what is wrong and how to fix it.
 func explainFlag(cmd *cobra.Command, err error) error {
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		name, value := invalid.GetFlag().Name, invalid.GetValue()
@@ -113,8 +113,8 @@ func explainFlag(cmd *cobra.Command, err error) error {
 	return fmt.Errorf("unknown flag %s; see %s --help", typed, cmd.CommandPath())
 }
 
-// similarFlag returns the flag that was probably meant; "" if none is near. The library
-// knows how to suggest commands, so flags are made to look like some.
+// similarFlag returns a flag name close to typed, or "". Cobra only suggests commands, so the flags are presented to it
+// as commands.
 func similarFlag(cmd *cobra.Command, typed string) string {
 	name := strings.TrimLeft(typed, "-")
 	if len(name) < 3 {

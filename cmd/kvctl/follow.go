@@ -16,17 +16,17 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// followEvery is the pause between two looks while moves are followed.
+// followInterval is the time between observations while following a cluster.
 const followEvery = 200 * time.Millisecond
 
-// errStoppedFollowing is what Ctrl-C leaves behind.
+// errStoppedFollowing is returned when the user interrupts the wait.
 var errStoppedFollowing = errors.New("stopped waiting, but the change was accepted and continues; check its progress with the status command")
 
-// follow prints what moves, and what it waits for, until all is as wanted.
+// follow prints the progress of a rebalance until the cluster reaches its desired state.
 func follow(ctx context.Context, t target.Target, before *target.Observation, w io.Writer) error {
 	began := time.Now()
 	var said, seen string
-	var since time.Time // when seen was new
+	var since time.Time // when currentKey last changed
 	for {
 		o, err := t.Observe(ctx)
 		if err != nil && ctx.Err() == nil {
@@ -50,7 +50,7 @@ func follow(ctx context.Context, t target.Target, before *target.Observation, w 
 		if key != seen {
 			seen, since = key, time.Now()
 		}
-		// A node that starts does not answer for a moment, which is nothing to tell.
+		// Delay notes briefly, so that a node that is just starting is not reported as unresponsive.
 		passes := len(o.Notes) > 0 && line == o.Notes[0] && time.Since(since) < sayEvery
 		if line != "" && key != said && !passes {
 			fmt.Fprintln(w, "[Coordinator] "+line)
@@ -64,8 +64,8 @@ func follow(ctx context.Context, t target.Target, before *target.Observation, w 
 	}
 }
 
-// underWay is the one line that says what goes on. The key tells whether it is worth
-// to be said again: a bar is for every tenth.
+// activityLine describes the cluster's current activity. key changes only when the line is worth printing again, which
+// for a progress bar is every 10%.
 func underWay(o *target.Observation) (key, line string) {
 	p := o.Progress
 	switch {
@@ -79,8 +79,7 @@ func underWay(o *target.Observation) (key, line string) {
 	return line, line
 }
 
-// printMoves prints what was copied and removed, a line for each node, and which
-// nodes came and went.
+// printMoves prints node changes, followed by the added and removed replicas grouped by node.
 func printMoves(w io.Writer, changes []target.Change) {
 	type group struct {
 		kind target.ChangeKind
@@ -108,8 +107,7 @@ func printMoves(w io.Writer, changes []target.Change) {
 	}
 }
 
-// partitionList names partitions and the keys in them: "partitions 3, 7 and 12 more
-// (938 keys)".
+// partitionList formats partitions and their total key count: "partitions 3, 7 and 12 more (938 keys)".
 func partitionList(changes []target.Change) string {
 	const most = 8
 	var names []string

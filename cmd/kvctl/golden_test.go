@@ -20,7 +20,7 @@ var took = regexp.MustCompile(`after [0-9a-zµ.]+\n`)
 
 var update = flag.Bool("update", false, "write the golden files anew")
 
-// trouble is a cluster with a node down, another that leaves, and moves under way.
+// degradedCluster returns a cluster with one node down, another leaving, and moves in progress.
 func trouble() *target.Observation {
 	o := targettest.Observe(4, 16, 3)
 	targettest.Down(o, "n2")
@@ -34,21 +34,19 @@ func trouble() *target.Observation {
 	return o
 }
 
-// backedUp is a cluster with backups.
 func backedUp() *target.Observation {
 	o := targettest.Observe(3, 16, 3)
 	o.Backups = &targettest.NewBackups().Status
 	return o
 }
 
-// lateBackups is one whose bucket is gone.
 func lateBackups() *target.Observation {
 	o := backedUp()
 	o.Backups.Problem = &cluster.BackupProblem{Reason: cluster.BackupBucketNotFound, Message: "no bucket acme-backups at s3.example"}
 	return o
 }
 
-// TestOutputs compares what commands print with testdata; -update writes it anew.
+// TestOutputs compares command output with the golden files in testdata. Run it with -update to regenerate them.
 func TestOutputs(t *testing.T) {
 	for _, test := range []struct {
 		name string
@@ -88,7 +86,7 @@ func TestOutputs(t *testing.T) {
 			cmd.SetArgs(test.args)
 			require.Equal(t, test.code, exitCode(cmd.ExecuteContext(t.Context())), "%s", &out)
 			file := filepath.Join("testdata", test.name+".txt")
-			// How long something took is another matter each time.
+			// Mask elapsed times, which vary between runs.
 			got := strings.ReplaceAll(took.ReplaceAllString(out.String(), "after TIME\n"), " \n", "\n")
 			if *update {
 				require.NoError(t, os.MkdirAll("testdata", 0o755))

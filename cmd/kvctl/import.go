@@ -22,7 +22,7 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// importFlags say what of a source goes into the cluster.
+// importFlags control what is imported and how.
 type importFlags struct {
 	rules     redisimport.Rules
 	prefixes  []string
@@ -32,14 +32,14 @@ type importFlags struct {
 	keep      bool
 	dryRun    bool
 
-	// Of a server that runs:
+	// Flags for importing from a running server.
 	follow, cutOver, scan bool
 	onlyNode              bool
 	hold                  time.Duration
 	authorities           string
 }
 
-// typesToSkip are what redisimport.TypeOf returns.
+// typesToSkip lists the type names that redisimport.TypeOf returns.
 var typesToSkip = []string{
 	"string", "hash", "list", "set", "zset", "stream", "module", "array", "function", "script", "expiring-set", "path-hash",
 	redisimport.IDMP,
@@ -96,7 +96,7 @@ Existing keys in the cluster are not overwritten. If they differ from the source
 	return cmd
 }
 
-// parse makes the rules out of what the flags say.
+// parse validates the flags and builds f.rules.
 func (f *importFlags) parse() error {
 	f.rules.Prefixes, f.rules.SkipDatabases, f.rules.SkipTypes = map[int]string{}, map[int]bool{}, map[string]bool{}
 	for _, text := range f.prefixes {
@@ -151,7 +151,7 @@ func (f *importFlags) open(cmd *cobra.Command, s *session, from string) error {
 	return f.transfer(cmd, s, from, source)
 }
 
-// transfer looks at a source and, if all fits, writes it into the cluster.
+// transfer checks a source and, if everything in it is supported, writes it to the cluster.
 func (f *importFlags) transfer(cmd *cobra.Command, s *session, from string, source redisimport.Source) error {
 	found, err := f.check(cmd, from, source)
 	if err != nil {
@@ -177,7 +177,7 @@ func (f *importFlags) transfer(cmd *cobra.Command, s *session, from string, sour
 	return cmp.Or(f.load(cmd, loader, source, found), loader.Close())
 }
 
-// check tells what a source has. It is an error if something does not fit.
+// check prints the contents of a source. It returns an error if any of them cannot be imported.
 func (f *importFlags) check(cmd *cobra.Command, from string, source redisimport.Source) (*redisimport.Findings, error) {
 	out := forPeople(cmd.OutOrStdout())
 	done := showProgress(cmd.ErrOrStderr(), byteProgress("checking "+from, source))
@@ -197,12 +197,13 @@ func (f *importFlags) check(cmd *cobra.Command, from string, source redisimport.
 	return found, nil
 }
 
-// mayNumber is an error if there are keys for databases above 0 and the cluster has none.
+// checkMultipleDatabases returns an error if the source uses databases other than 0 and the cluster does not support
+// them.
 func (s *session) mayNumber(ctx context.Context, found *redisimport.Findings) error {
 	if !found.Numbered {
 		return nil
 	}
-	for _, database := range []string{"1", strconv.Itoa(s.database)} { // the shell keeps the connection
+	for _, database := range []string{"1", strconv.Itoa(s.database)} { // switch back, because the shell reuses the connection
 		if _, err := s.sendRedis(ctx, s.open, "", redisTimeout, []string{"SELECT", database}); err != nil {
 			return fmt.Errorf("the source has keys in databases other than 0, which the cluster rejects: %w. Upgrade all nodes, or map the keys to database 0 with --db", err)
 		}
@@ -210,7 +211,7 @@ func (s *session) mayNumber(ctx context.Context, found *redisimport.Findings) er
 	return nil
 }
 
-// load writes everything that was found.
+// load writes the source to the cluster and prints the result.
 func (f *importFlags) load(cmd *cobra.Command, loader *redisimport.Loader, source redisimport.Source, found *redisimport.Findings) error {
 	began := time.Now()
 	done := showProgress(cmd.ErrOrStderr(), countProgress(loader, found.Taken))
@@ -223,7 +224,7 @@ func (f *importFlags) load(cmd *cobra.Command, loader *redisimport.Loader, sourc
 	return err
 }
 
-// tellFindings prints what a source has.
+// printImportFindings prints a summary of a source's contents.
 func tellFindings(out io.Writer, source redisimport.Source, f *redisimport.Findings) {
 	fmt.Fprintf(out, "Written by %s:\n", source.Writer())
 	t := &table{right: true}
@@ -231,7 +232,7 @@ func tellFindings(out io.Writer, source redisimport.Source, f *redisimport.Findi
 	for _, name := range slices.Sorted(maps.Keys(f.Types)) {
 		t.add(name, units.Count(f.Types[name]))
 	}
-	_ = t.print(out, columnsOf(out)) // what follows fails as well
+	_ = t.print(out, columnsOf(out)) // later writes would fail too
 	fmt.Fprintf(out, "%s, %s, can be imported", units.Plural(f.Taken, "key"), units.Bytes(uint64(f.Bytes)))
 	if f.Libraries > 0 {
 		fmt.Fprintf(out, ", and %s", countLibraries(f.Libraries))
@@ -283,7 +284,7 @@ func tellLoaded(out io.Writer, l *redisimport.Loader, took time.Duration) {
 	}
 }
 
-// byteProgress tells how far a source was read, and how long that still takes.
+// byteProgress returns a function that formats the progress of reading s.
 func byteProgress(what string, s redisimport.Source) func() string {
 	began := time.Now()
 	return func() string {
@@ -300,7 +301,7 @@ func countProgress(l *redisimport.Loader, total int64) func() string {
 	}
 }
 
-// timeLeft is the part that is done and, if that can be said, how long the rest takes.
+// timeLeft formats the completed percentage and, once it can be estimated, the remaining time.
 func timeLeft(done, total int64, took time.Duration) string {
 	text := percent(done, total)
 	if done > 0 && total > done && took > patientFor {
@@ -310,7 +311,7 @@ func timeLeft(done, total int64, took time.Duration) string {
 	return text
 }
 
-// clusterOptions say how the leaders of the cluster are reached.
+// clusterOptions returns the options for connecting to the cluster's partition leaders.
 func (s *session) clusterOptions(ctx context.Context) (o respcluster.Options, err error) {
 	seen, err := s.observe(ctx)
 	if err != nil {

@@ -16,17 +16,18 @@ import (
 )
 
 const (
-	// followPause is how long changes at the server are gathered.
+	// replicationInterval is how long changes accumulate on the source between rounds.
 	followPause = 100 * time.Millisecond
-	// followSay is how often a line is printed about it where no terminal is.
+	// replicationLogInterval is the time between status lines when there is no terminal.
 	followSay = 10 * time.Second
-	// nearEnough is how far behind the cluster may be when the server's writes are stopped.
+	// maxCutoverLag is the lag below which a cutover pauses writes on the source.
 	nearEnough = time.Second
-	// catchUpRounds is after how many rounds a lag that fits into the pause is enough. A large key that keeps changing prevents less.
+	// catchUpRounds is the number of rounds after which any lag well within the write pause is accepted. A large key
+	// that keeps changing can prevent the lag from ever reaching maxCutoverLag.
 	catchUpRounds = 5
 )
 
-// received counts the bytes of a file that a server sends.
+// byteCounter counts the bytes written to it.
 type received struct{ atomic.Int64 }
 
 // Write implements io.Writer.
@@ -35,7 +36,7 @@ func (r *received) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// runServer takes the keys of a server that runs.
+// runServer imports from a running server.
 func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) error {
 	origin, err := redisimport.ParseOrigin(from, f.authorities)
 	if err != nil {
@@ -88,7 +89,7 @@ func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) err
 	return f.switchClients(cmd, origin.String(), follower, options)
 }
 
-// loadSnapshot checks and writes the snapshot with which following starts.
+// loadSnapshot checks and writes the initial snapshot of a replication.
 func (f *importFlags) loadSnapshot(cmd *cobra.Command, s *session, from string, loader *redisimport.Loader, source redisimport.Source) error {
 	found, err := f.check(cmd, from, source)
 	if err != nil {
@@ -100,7 +101,7 @@ func (f *importFlags) loadSnapshot(cmd *cobra.Command, s *session, from string, 
 	return f.load(cmd, loader, source, found)
 }
 
-// switchClients makes the cutover and tells its result.
+// switchClients performs the cutover and prints the result.
 func (f *importFlags) switchClients(cmd *cobra.Command, from string, follower *redisimport.Follower, options respcluster.Options) error {
 	began := time.Now()
 	compared, err := follower.CutOver(cmd.Context(), f.hold, options)
@@ -122,7 +123,7 @@ func (f *importFlags) switchClients(cmd *cobra.Command, from string, follower *r
 	return nil
 }
 
-// mayBegin is an error if a copy of everything could write over what is not the server's.
+// checkOverwrite returns an error if the cluster has keys that a full sync could overwrite, unless --replace is set.
 func (f *importFlags) mayBegin(cmd *cobra.Command, s *session, from string) error {
 	if f.replace {
 		return nil
@@ -144,7 +145,7 @@ func (f *importFlags) mayBegin(cmd *cobra.Command, s *session, from string) erro
 	return nil
 }
 
-// keepUp copies what changes, until the command is stopped or, for a cut-over, there is hardly anything left.
+// replicate copies changes until the command is interrupted or, for a cutover, the lag is small enough.
 func (f *importFlags) keepUp(cmd *cobra.Command, from string, follower *redisimport.Follower) error {
 	ctx, out := cmd.Context(), cmd.OutOrStdout()
 	fmt.Fprintf(out, "Following %s. Press Ctrl-C to stop; run the same command to resume.\n", from)

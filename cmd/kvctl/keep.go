@@ -13,13 +13,13 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// newKeepCommands returns the commands about volumes and machines.
+// newMaintenanceCommands returns the Kubernetes-only maintenance commands.
 func newKeepCommands(s *session) []*cobra.Command {
 	return []*cobra.Command{newReplaceVolumeCommand(s), newEmptyMachineCommand(s), newStopCommand(s), newStartCommand(s)}
 }
 
-// keep completes a command for a target.Keeper. On a cluster of this machine it refuses,
-// and says what to do instead.
+// maintenanceCommand sets up cmd to call run on a target.Maintainer. For a local cluster, the command fails and
+// suggests localHint instead.
 func (s *session) keep(cmd *cobra.Command, instead string, run func(*keeping, []string) error) *cobra.Command {
 	noWait := cmd.Flags().Bool("no-wait", false, "return once the request is accepted, without waiting for completion")
 	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
@@ -32,7 +32,7 @@ func (s *session) keep(cmd *cobra.Command, instead string, run func(*keeping, []
 	return cmd
 }
 
-// keeping is a run of one of these commands.
+// maintenance is the state of one maintenance command.
 type keeping struct {
 	target.Keeper
 	cmd     *cobra.Command
@@ -43,13 +43,13 @@ type keeping struct {
 
 func (k *keeping) say(format string, args ...any) { fmt.Fprintf(k.out, format+"\n", args...) }
 
-// refuse is an error that says that nothing was changed.
+// refuse returns an ErrRefused error that states that nothing was changed.
 func (k *keeping) refuse(format string, args ...any) error {
 	return fmt.Errorf("%w, nothing was changed: %s", target.ErrRefused, fmt.Sprintf(format, args...))
 }
 
-// look observes, and refuses to go on where nobody would do what is asked for. An
-// election that has just begun is waited for.
+// observe returns the cluster's state, waiting briefly for elections in progress. It fails if no operator would apply a
+// change.
 func (k *keeping) look() (*target.Observation, error) {
 	o, err := target.Steady(k.cmd.Context(), k.Observe, func(o *target.Observation) bool {
 		up := !slices.ContainsFunc(o.Nodes, func(n target.Node) bool { return !n.Up() })
@@ -64,7 +64,7 @@ func (k *keeping) look() (*target.Observation, error) {
 	return o, nil
 }
 
-// wait awaits what was asked for; see waiting.
+// wait blocks until pending returns ""; see waiter.
 func (k *keeping) wait(goesOn string, left func(*target.Observation) string) error {
 	a := waiting{target: k.Keeper, out: k.out, goesOn: goesOn + "; " + k.program + "status shows the progress"}
 	_, err := a.until(k.cmd.Context(), left)
@@ -91,7 +91,7 @@ The operator deletes the old volume only after confirming that all other replica
 	})
 }
 
-// replaceVolume asks for a new volume if o says that this does no harm, and awaits it.
+// replaceVolume requests a new volume for node if o shows that this is safe, and waits for the rebuild.
 func (k *keeping) replaceVolume(o *target.Observation, node string) error {
 	if err := k.spareVolume(o, node); err != nil {
 		return err
@@ -128,7 +128,7 @@ func (k *keeping) replaceVolume(o *target.Observation, node string) error {
 	return nil
 }
 
-// spareVolume refuses if the cluster cannot do without the volume of a node now.
+// checkVolumeRemovable returns an error if the cluster currently needs the node's volume.
 func (k *keeping) spareVolume(o *target.Observation, node string) error {
 	if err := k.spare(o, node); err != nil {
 		return err
@@ -139,7 +139,7 @@ func (k *keeping) spareVolume(o *target.Observation, node string) error {
 	return nil
 }
 
-// spare refuses if the cluster cannot do without a node now.
+// checkNodeRemovable returns an error if the cluster currently needs the node.
 func (k *keeping) spare(o *target.Observation, node string) error {
 	if o.Node(node) == nil {
 		var names []string
@@ -157,8 +157,8 @@ func (k *keeping) spare(o *target.Observation, node string) error {
 	return nil
 }
 
-// unfilled says what a cluster still lacks until every copy is there and all is as
-// wanted.
+// pendingWork describes what remains until the cluster is fully replicated and in its desired state, or returns "" if
+// nothing does.
 func unfilled(o *target.Observation) string {
 	switch lacking := o.Lacking(""); {
 	case o.Progress.MovesDone < o.Progress.MovesTotal:
@@ -171,7 +171,7 @@ func unfilled(o *target.Observation) string {
 	return ""
 }
 
-// reason is what the operator says it waits for, as the end of a sentence.
+// operatorStatus returns what the operator is waiting for as a message suffix, or "".
 func reason(o *target.Observation) string {
 	for _, said := range [][]string{o.Notes, o.Blocked} {
 		if len(said) > 0 {
@@ -181,11 +181,11 @@ func reason(o *target.Observation) string {
 	return ""
 }
 
-// silence is how long the operator may take to say something about a wish.
+// operatorResponseTimeout is how long the operator may take to react to a request.
 const silence = 30 * time.Second
 
-// answer is reason for a wish of then: an operator of an earlier release knows nothing of
-// it, and would be waited for without end.
+// operatorStatusSince is like operatorStatus, but suggests an upgrade if the operator has not reacted to a request made
+// at then. An older operator ignores unknown requests, so the wait would never end.
 func answer(o *target.Observation, then time.Time) string {
 	if why := reason(o); why != "" || time.Since(then) < silence {
 		return why
@@ -229,7 +229,7 @@ func newStopCommand(s *session) *cobra.Command {
 	})
 }
 
-// running are the nodes that have a pod.
+// nodesWithPods returns the names of the nodes that have a pod.
 func running(o *target.Observation) (names []string) {
 	for i := range o.Nodes {
 		if o.Nodes[i].Life != "" {

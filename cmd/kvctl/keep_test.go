@@ -15,11 +15,11 @@ import (
 
 func TestVolumesAndMachinesAreGivenUpOnlyWhileAllElseIsWhole(t *testing.T) {
 	for name, test := range map[string]struct {
-		copies int // 0 is 3
+		copies int // 0 means 3
 		harm   func(o *target.Observation)
 		args   string
-		wishes []string // none if it is refused
-		says   string   // in the output, or in the error
+		wishes []string // nil if the command is rejected
+		says   string   // expected in the output or the error
 	}{
 		"a volume":                {args: "replacevolume n2", wishes: []string{"replace n2"}, says: "n2 rebuilt: every partition is fully replicated again"},
 		"a volume, unawaited":     {args: "replacevolume n2 --no-wait", wishes: []string{"replace n2"}, says: "Replacing the volume of n2"},
@@ -77,7 +77,7 @@ func TestVolumesAndMachinesAreGivenUpOnlyWhileAllElseIsWhole(t *testing.T) {
 	}
 }
 
-// down makes a node not answer, and others lead in its place.
+// down returns a function that takes a node down and elects new leaders.
 func down(node string) func(*target.Observation) {
 	return func(o *target.Observation) {
 		targettest.Down(o, node)

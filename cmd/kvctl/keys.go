@@ -17,11 +17,11 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// scanTime is how long findKeys looks once it is connected.
+// scanTimeout bounds the scan in findKeys, not counting the time to connect.
 const scanTime = 300 * time.Millisecond
 
-// findKeys returns some of the keys that begin so, in order, as far as they are found in
-// a moment and can be typed.
+// findKeys returns up to limit sorted keys with the given prefix. It scans for at most scanTimeout and skips keys that
+// would need quoting.
 func (s *session) findKeys(ctx context.Context, t target.Target, database int, begun string, most int) (keys []string) {
 	conn, err := s.connectRedis(ctx, t, "")
 	if err != nil {
@@ -53,9 +53,8 @@ func (s *session) findKeys(ctx context.Context, t target.Target, database int, b
 	return keys[:min(len(keys), most)]
 }
 
-// readValue returns the value of a key that the command line gives: as its last argument,
-// or from a file or the standard input. What follows the word -- is always the value
-// itself.
+// readValue returns the value for put, from the last argument, a file or standard input. An argument after -- is always
+// taken literally.
 func readValue(cmd *cobra.Command, args []string, file string) (string, error) {
 	given := len(args) == 2
 	dash := given && args[1] == "-" && (cmd.ArgsLenAtDash() < 0 || cmd.ArgsLenAtDash() == 2)
@@ -77,7 +76,7 @@ func readValue(cmd *cobra.Command, args []string, file string) (string, error) {
 	return readAll(f)
 }
 
-// readInput returns all of the standard input.
+// readInput reads all of standard input.
 func readInput(cmd *cobra.Command) (string, error) {
 	in := cmd.InOrStdin()
 	if f, ok := in.(*os.File); ok && isTerminal(f) {
@@ -95,12 +94,12 @@ func readInput(cmd *cobra.Command) (string, error) {
 	select {
 	case r := <-read:
 		return r.text, r.err
-	case <-cmd.Context().Done(): // nothing else ends the wait for a terminal
+	case <-cmd.Context().Done(): // a terminal read cannot be interrupted
 		return "", errors.New("interrupted: nothing was written")
 	}
 }
 
-// readAll reads a value of any bytes.
+// readAll reads a binary value and enforces the maximum value size.
 func readAll(in io.Reader) (string, error) {
 	b, err := io.ReadAll(io.LimitReader(in, command.MaxValueBytes+1))
 	if err != nil {
@@ -112,7 +111,7 @@ func readAll(in io.Reader) (string, error) {
 	return string(b), nil
 }
 
-// roomFor is how many characters of a value fit into a line about what a node did with its key.
+// valueWidth returns the number of columns available for the value in a replica's result line.
 func roomFor(w io.Writer, key string) int {
 	const most, others = 64, 45
 	if columns := columnsOf(w); columns > 0 {
@@ -121,7 +120,7 @@ func roomFor(w io.Writer, key string) int {
 	return most
 }
 
-// brief is a value for a line of text: itself, or its length if that is more than there is room for.
+// abbreviate returns value in printable form, or only its size if it is longer than limit.
 func brief(value string, most int) string {
 	if len(value) > most {
 		return "(" + units.Bytes(uint64(len(value))) + ")"
@@ -129,10 +128,10 @@ func brief(value string, most int) string {
 	return printable(value)
 }
 
-// mostShown is how much of a value a terminal is sent without --raw.
+// maxDisplayBytes is how much of a value is printed to a terminal without --raw.
 const mostShown = 4 << 10
 
-// forScreen is a value as get prints it: on a terminal only the beginning of a long one.
+// displayValue formats a value for get, truncating long values on a terminal.
 func forScreen(w io.Writer, value []byte) string {
 	if len(value) > mostShown && isTerminal(w) {
 		return fmt.Sprintf("%s... (%s in total; use --raw to print everything)", printable(string(value[:mostShown])), units.Bytes(uint64(len(value))))

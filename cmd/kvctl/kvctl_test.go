@@ -79,8 +79,7 @@ func TestBadInputGetsAClearError(t *testing.T) {
 	}
 }
 
-// TestValuesComeFromWhereTheCommandLineSays: what is stored is any bytes, and a dash only
-// when it is meant.
+// TestReadValue checks that values are read byte for byte, and that a dash means standard input unless it follows --.
 func TestValuesComeFromWhereTheCommandLineSays(t *testing.T) {
 	const input = "\xff\x00 in\n"
 	file := filepath.Join(t.TempDir(), "photo")

@@ -45,7 +45,7 @@ Every key that exists for the entire run is listed exactly once. Keys with unpri
 	return cmd
 }
 
-// listKeys prints the keys of a connection's database that match.
+// listKeys prints the keys in the connection's database that match pattern.
 func listKeys(ctx context.Context, conn *respclient.Conn, pattern string, to io.Writer) error {
 	out, listed := bufio.NewWriter(to), map[string]bool{}
 	for cursor := "0"; ; {

@@ -72,7 +72,7 @@ With --control-port, another process can monitor and control the load over HTTP:
 
 func (f *loadFlags) run(cmd *cobra.Command, s *session) (err error) {
 	f.options.Logger = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
-	var cluster target.Target // nil: nobody said whose the addresses are
+	var cluster target.Target // nil unless --dir identifies the cluster
 	if s.flags.Changed("dir") {
 		if cluster, err = s.target(cmd.Context()); err != nil {
 			return err
@@ -95,7 +95,7 @@ func (f *loadFlags) run(cmd *cobra.Command, s *session) (err error) {
 			return err
 		}
 	}
-	// What runs beside the load ends with it.
+	// Background goroutines stop when the load does.
 	ctx, cancel := context.WithCancel(cmd.Context())
 	defer cancel()
 	if f.controlPort != 0 {
@@ -124,7 +124,7 @@ func (f *loadFlags) run(cmd *cobra.Command, s *session) (err error) {
 	}
 	cancel()
 
-	// The signal that ended the load is no reason not to look at what it did.
+	// Verify the keys even if a signal ended the load.
 	verifyCtx, done := context.WithTimeout(context.WithoutCancel(cmd.Context()), f.verifyTimeout)
 	defer done()
 	account := load.NewAccount(l.Stats(), l.Verify(verifyCtx))
@@ -146,7 +146,7 @@ func (f *loadFlags) run(cmd *cobra.Command, s *session) (err error) {
 	return err
 }
 
-// serveControl returns a function that stops the server.
+// serveControl starts the control server and returns a function that stops it.
 func serveControl(l *load.Load, address string, logger *slog.Logger) (func(), error) {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
@@ -208,7 +208,7 @@ func describeAccount(a load.Account) string {
 	return b.String()
 }
 
-// short prints a duration as people read it.
+// formatLatency formats a duration, rounded according to its magnitude.
 func short(m load.Millis) string {
 	d := m.Duration()
 	switch {

@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/load"
 )
 
-// progress prints a line every few seconds until ctx ends.
+// printLoadProgress prints a status line every few seconds until ctx is done.
 func progress(ctx context.Context, l *load.Load, out io.Writer) {
 	const interval = 5 * time.Second
 	var before uint64

@@ -92,7 +92,7 @@ func runLocal(cmd *cobra.Command, options localcluster.Options, form string) (er
 	defer cancel()
 	ended := make(chan error, 1)
 	go func() {
-		defer cancel() // there is nothing to wait for any more
+		defer cancel() // unblock WaitFor
 		ended <- c.Run(ctx)
 	}()
 	tell := newTeller(cmd.ErrOrStderr(), "starting "+units.Plural(c.Shape().Nodes, "node"))
@@ -107,12 +107,12 @@ func runLocal(cmd *cobra.Command, options localcluster.Options, form string) (er
 			fmt.Fprintf(forPeople(cmd.ErrOrStderr()), "warning: %s. To restore it, use another --dir with --restore and --restore-cluster ID\n", warning)
 		}
 	} else {
-		err = nil // the end came first: what Run says is what counts
+		err = nil // stopped before it was ready; report Run's error
 	}
 	return errors.Join(err, <-ended)
 }
 
-// tellDifferences says which flags an existing folder overrules.
+// warnIgnoredFlags warns about flags that have no effect because the cluster already exists.
 func tellDifferences(cmd *cobra.Command, c *localcluster.Cluster) {
 	shape := c.Shape()
 	has := map[string]any{

@@ -17,12 +17,12 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// identity is who the commands of a session log in as, at clusters that want to know.
+// credentials determine how a session logs in to clusters that require authentication.
 type identity struct {
-	user, passwordFile string // flags
-	// found is nil until the first connection: some clusters ask nobody.
+	user, passwordFile string // flag values
+	// resolved is nil until the first connection, which shows whether a login is required.
 	found *respclient.Login
-	// mute: nobody may be asked now, since a person is typing something else.
+	// noPrompt suppresses the password prompt while the user is typing a command.
 	mute bool
 }
 
@@ -31,7 +31,7 @@ func (i *identity) register(flags *pflag.FlagSet) {
 	flags.StringVar(&i.passwordFile, "password-file", "", "file with the user's password (default: RINGKV_PASSWORD, the cluster's stored password, or a prompt)")
 }
 
-// noteUnusedUser says so if a command has done its work without the login that --user asked for.
+// noteUnusedUser prints a note if --user was given but the command never logged in.
 func (s *session) noteUnusedUser(cmd *cobra.Command, _ []string) {
 	if s.user == "" || s.found != nil || s.open == nil || s.inShell || strings.HasPrefix(cmd.Name(), "__") {
 		return
@@ -43,7 +43,7 @@ func (s *session) noteUnusedUser(cmd *cobra.Command, _ []string) {
 	fmt.Fprintf(cmd.ErrOrStderr(), "Note: the ACL rules of user %s do not apply to %s, which relies on %s.\n", printable(s.user), name, access)
 }
 
-// given is what flags and environment say.
+// explicitLogin returns the credentials from flags and environment variables.
 func (i *identity) given() (respclient.Login, error) {
 	l := respclient.Login{User: cmp.Or(i.user, os.Getenv("RINGKV_USER")), Password: os.Getenv("RINGKV_PASSWORD")}
 	if i.passwordFile == "" {
@@ -59,7 +59,8 @@ func (i *identity) given() (respclient.Login, error) {
 	return l, nil
 }
 
-// known is who to log in as without asking anybody, the server included.
+// configuredLogin returns the explicit credentials, or else those stored for the cluster. It neither prompts nor
+// contacts a node.
 func (s *session) known(ctx context.Context, t target.Target) (respclient.Login, error) {
 	if l, err := s.given(); err != nil || l.Given() {
 		return l, err
@@ -67,8 +68,7 @@ func (s *session) known(ctx context.Context, t target.Target) (respclient.Login,
 	return t.Login(ctx)
 }
 
-// logIn logs a new connection in, if its server asks for that. t is the cluster that the
-// server belongs to; nil: it may be any.
+// authenticate logs in on a new connection if necessary. t is the server's cluster, or nil for an arbitrary server.
 func (s *session) logIn(ctx context.Context, t target.Target, conn *respclient.Conn) error {
 	if s.found != nil {
 		if !s.found.Given() {
@@ -86,8 +86,8 @@ func (s *session) logIn(ctx context.Context, t target.Target, conn *respclient.C
 	return err
 }
 
-// identify finds out who to log in as: as it was told, or else only if the server asks for
-// it, with what belongs to the cluster, or with what a person types.
+// resolveLogin determines the credentials to use. Explicit credentials take precedence. Otherwise, if a user is named
+// or the server requires a login, it uses the cluster's stored password or prompts for one.
 func (s *session) identify(ctx context.Context, t target.Target, conn *respclient.Conn) (respclient.Login, error) {
 	l, err := s.given()
 	if err != nil || l.Given() {
@@ -116,7 +116,7 @@ func (s *session) identify(ctx context.Context, t target.Target, conn *respclien
 	return l, err
 }
 
-// errNoLogin is what programs get to hear whom nobody can be asked for.
+// errNoLogin is returned when a password is required and none can be obtained from a prompt.
 var errNoLogin error = noLogin{}
 
 type noLogin struct{}
@@ -125,10 +125,10 @@ func (noLogin) Error() string {
 	return "the cluster requires a login: pass --user and --password-file, or set RINGKV_USER and RINGKV_PASSWORD"
 }
 
-// Unwrap makes it what the server answered: to ask another node is of no use.
+// Unwrap returns a NOAUTH server error, so that callers do not retry on another node.
 func (noLogin) Unwrap() error { return respclient.ServerError("NOAUTH") }
 
-// askPassword asks the person at the terminal.
+// askPassword prompts for a password on the terminal.
 func (s *session) askPassword(ctx context.Context, user string) (string, error) {
 	in := int(os.Stdin.Fd())
 	if s.mute || !term.IsTerminal(in) || !isTerminal(os.Stderr) {
@@ -142,7 +142,7 @@ func (s *session) askPassword(ctx context.Context, user string) (string, error) 
 	defer fmt.Fprintln(os.Stderr)
 	typed := make(chan string, 1)
 	go func() {
-		b, _ := term.ReadPassword(in) // none is no password
+		b, _ := term.ReadPassword(in) // an error counts as an empty password
 		typed <- string(b)
 	}()
 	select {
@@ -152,12 +152,12 @@ func (s *session) askPassword(ctx context.Context, user string) (string, error) 
 		}
 		return password, nil
 	case <-ctx.Done():
-		_ = term.Restore(in, before) // the process ends, or the terminal is gone
+		_ = term.Restore(in, before) // best effort: turn echo back on
 		return "", ctx.Err()
 	}
 }
 
-// dialer connects to nodes of a cluster, logs in, and selects a database.
+// dialer returns a function that connects to a node, logs in and selects a database.
 func (s *session) dialer(t target.Target, database int) keytrace.Dial {
 	return func(ctx context.Context, address string) (*respclient.Conn, error) {
 		conn, err := respclient.Dial(ctx, address)
@@ -168,14 +168,15 @@ func (s *session) dialer(t target.Target, database int) keytrace.Dial {
 			err = selectDatabase(ctx, conn, database)
 		}
 		if err != nil {
-			_ = conn.Close() // nothing was asked yet
+			_ = conn.Close() // no request is pending
 			return nil, err
 		}
 		return conn, nil
 	}
 }
 
-// loginAt returns who to log in as at servers, of which some may not answer yet.
+// loginAt resolves the credentials using the first reachable address. If none is reachable yet, it returns the explicit
+// credentials.
 func (s *session) loginAt(ctx context.Context, t target.Target, addresses []string) (respclient.Login, error) {
 	for _, address := range addresses {
 		conn, err := respclient.Dial(ctx, address)
@@ -183,7 +184,7 @@ func (s *session) loginAt(ctx context.Context, t target.Target, addresses []stri
 			continue
 		}
 		err = s.logIn(ctx, t, conn)
-		_ = conn.Close() // it was only a question
+		_ = conn.Close() // only a probe
 		if err != nil {
 			return respclient.Login{}, err
 		}
@@ -192,14 +193,14 @@ func (s *session) loginAt(ctx context.Context, t target.Target, addresses []stri
 	return s.given()
 }
 
-// login is loginAt for the nodes of a cluster.
+// login is like loginAt, but uses the nodes of t.
 func (s *session) login(ctx context.Context, t target.Target) (respclient.Login, error) {
 	if s.found == nil {
 		conn, err := s.connectRedis(ctx, t, "")
 		if err != nil {
 			return respclient.Login{}, err
 		}
-		_ = conn.Close() // it was only a question
+		_ = conn.Close() // only a probe
 	}
 	return *s.found, nil
 }

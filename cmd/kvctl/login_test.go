@@ -18,11 +18,10 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// closedServer answers as a node does whose users are default and joe, each with his name and
-// an exclamation mark as password.
+// authServer is a fake node that requires authentication. Each user's password is the user name followed by "!".
 type closedServer struct {
 	mu     sync.Mutex
-	logins []string // that were tried
+	logins []string // user names of all login attempts
 	said   [][]string
 }
 
@@ -81,8 +80,8 @@ func TestKvctlLogsInAsItIsToldOrAsItFinds(t *testing.T) {
 	for _, test := range []struct {
 		args, env []string
 		own       respclient.Login
-		logins    string // that were tried
-		want      string // error; none if empty
+		logins    string // expected user of login attempts
+		want      string // expected error, if any
 	}{
 		{nil, nil, own, "default", ""},
 		{[]string{"--user", "joe", "--password-file", file}, nil, own, "joe", ""},

@@ -1,6 +1,5 @@
-// Command kvctl works with ringkv clusters of any kind: it runs them on this
-// machine, shows and changes them there and in Kubernetes, puts load on them, and
-// looks into logs. Under the name kubectl-kv it is a plugin of kubectl.
+// Command kvctl manages ringkv clusters. It runs local clusters, inspects and changes clusters locally and in
+// Kubernetes, generates load, and examines write-ahead logs. When invoked as kubectl-kv, it acts as a kubectl plugin.
 package main
 
 import (
@@ -20,13 +19,12 @@ import (
 )
 
 func main() {
-	if filepath.Base(os.Args[0]) == kvnode.Name { // a cluster on this machine, where there is no kvnode
+	if filepath.Base(os.Args[0]) == kvnode.Name { // local clusters run kvctl as kvnode if that binary is missing
 		kvnode.Main()
 		return
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	// A second signal ends the process at once: whoever sends it does not want to
-	// wait.
+	// Restore default signal handling after the first signal, so that a second one terminates the process immediately.
 	context.AfterFunc(ctx, stop)
 	plugin, arguments := calledAs(os.Args)
 	s := &session{plugin: plugin}
@@ -40,8 +38,8 @@ func main() {
 	os.Exit(exitCode(err))
 }
 
-// calledAs tells whether kubectl runs this program, as its plugin or to complete the plugin's words, and returns the
-// arguments.
+// parseInvocation reports whether kubectl started this process, as a plugin or for plugin completion, and returns the
+// arguments to execute.
 func calledAs(words []string) (plugin bool, arguments []string) {
 	switch name := filepath.Base(words[0]); {
 	case strings.HasPrefix(name, "kubectl_complete-"):

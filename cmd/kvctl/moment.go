@@ -8,15 +8,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// moment is a flag for a point in the past. People mean the clock that they see: what has no
-// zone is of this machine's.
+// timeFlag is a flag value for a time in the past. A time without a zone is in local time.
 type moment struct {
 	at    time.Time
 	typed string
-	now   func() time.Time // nil: time.Now
+	now   func() time.Time // nil means time.Now
 }
 
-// momentLayouts are the forms with a date. Seconds may be left out.
+// timeLayouts are the accepted layouts that include a date. Seconds are optional.
 var momentLayouts = []string{
 	time.RFC3339, "2006-01-02T15:04Z07:00", "2006-01-02 15:04:05Z07:00", "2006-01-02 15:04Z07:00",
 	"2006-01-02T15:04:05", "2006-01-02T15:04", "2006-01-02 15:04:05", "2006-01-02 15:04",
@@ -72,7 +71,7 @@ func (m *moment) String() string { return m.typed }
 // Type implements pflag.Value.
 func (m *moment) Type() string { return "time" }
 
-// millis is the moment as nodes take it; 0 if none was given.
+// millis returns the time in Unix milliseconds, or 0 if the flag was not set.
 func (m *moment) millis() cluster.Millis {
 	if m.at.IsZero() {
 		return 0
@@ -80,7 +79,7 @@ func (m *moment) millis() cluster.Millis {
 	return cluster.MillisOf(m.at)
 }
 
-// utc repeats a moment so that everybody can check what was understood.
+// utc formats m in UTC, so that the user can check how a time was interpreted.
 func utc(m cluster.Millis) string {
 	return time.UnixMilli(int64(m)).UTC().Format("2006-01-02 15:04:05 UTC")
 }

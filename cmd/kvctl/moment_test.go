@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestAMomentIsOfTheClockThatPeopleSee: without a zone it is this machine's time, without a
-// date the last time that the clock said so.
+// TestTimeFlagUsesLocalTime checks that a time without a zone is local, and that a time without a date means its most
+// recent occurrence.
 func TestAMomentIsOfTheClockThatPeopleSee(t *testing.T) {
 	zone := time.FixedZone("CET", 3600)
 	now := func() time.Time { return time.Date(2026, 12, 21, 14, 30, 0, 0, zone) }

@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// newChangeCommands returns the commands that change what is wanted of a cluster.
+// newChangeCommands returns the commands that change a cluster's desired state.
 func newChangeCommands(s *session) []*cobra.Command {
 	return []*cobra.Command{newAddNodeCommand(s), newRemoveNodeCommand(s), newSetReplicaCommand(s), newRebalanceCommand(s)}
 }
@@ -39,7 +39,7 @@ In Kubernetes, this increases spec.nodes by one. NAME defaults to the name of th
 	})
 }
 
-// newNode reads the arguments of addnode.
+// newNode parses the arguments of addnode.
 func newNode(cmd *cobra.Command, t target.Target, args []string) (target.NewNode, error) {
 	var n target.NewNode
 	if len(args) == 0 {
@@ -109,10 +109,10 @@ This does not change the number of nodes. For that, use kvctl addnode and remove
 	})
 }
 
-// priceOfCopies says what more copies cost, for those who wanted more nodes; nothing if
-// there are no more.
+// describeReplicationCost explains the storage cost of raising the replication factor to n, in case the user meant to
+// add nodes. It returns "" if n is not an increase.
 func priceOfCopies(s *target.Summary, n int, kubernetes bool) string {
-	if n <= s.CopiesWanted || n > len(s.Nodes) { // or it is refused
+	if n <= s.CopiesWanted || n > len(s.Nodes) { // more replicas than nodes is rejected anyway
 		return ""
 	}
 	nodes := "kvctl addnode"
@@ -137,8 +137,8 @@ The coordinator rebalances automatically, so this command is mainly a way to wat
 	})
 }
 
-// change completes a command that makes a change and then follows it. wish returns
-// what to say once the change is accepted.
+// changeCommand sets up cmd to request a change and follow its progress. request returns the message to print once the
+// change is accepted.
 func (s *session) change(cmd *cobra.Command, wish func(*cobra.Command, target.Target, []string) (string, error)) *cobra.Command {
 	noWait := cmd.Flags().Bool("no-wait", false, "return immediately, without waiting for the rebalance")
 	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, args []string) error {

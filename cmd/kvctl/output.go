@@ -12,14 +12,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 )
 
-// output is the form that a command shows things in: the value of its -o flag.
+// output is the value of a command's -o flag.
 type output struct {
 	form  string
 	forms []string
 }
 
-// outputFlag adds -o to a command. Text is always possible; forms are the others. "wide"
-// is text, too, where there is no more to show.
+// outputFlag adds -o to cmd, accepting "text" and the given formats. "wide" is always accepted, and is the same as
+// "text" for commands without extra columns.
 func outputFlag(cmd *cobra.Command, forms ...string) *output {
 	o := &output{forms: append([]string{"text"}, forms...)}
 	cmd.Flags().StringVarP(&o.form, "output", "o", "text", "output format: "+strings.Join(o.forms, ", "))
@@ -34,11 +34,10 @@ func (o *output) check() error {
 	return nil
 }
 
-// wide tells whether more columns are wanted.
+// wide reports whether extra columns were requested.
 func (o *output) wide() bool { return o.form == "wide" }
 
-// data writes value as JSON or YAML and returns true, or returns false if people
-// are to read it.
+// writeStructured writes value as JSON or YAML and returns true. For text formats, it writes nothing and returns false.
 func (o *output) data(w io.Writer, value any) (bool, error) {
 	w = asIs(w)
 	switch o.form {

@@ -10,14 +10,13 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// pace tells how far long work is and how long it still takes, by how fast it went since it
-// was first seen.
+// etaEstimator estimates an operation's remaining time from its average rate since the first sample.
 type pace struct {
 	began time.Time
 	first uint64
 }
 
-// text is about bytes; a total of 0 is not known.
+// text formats progress in bytes. A total of 0 means unknown.
 func (p *pace) text(done, total uint64, now time.Time) string {
 	if p.began.IsZero() || done < p.first {
 		p.began, p.first = now, done
@@ -34,12 +33,12 @@ func (p *pace) text(done, total uint64, now time.Time) string {
 	return text
 }
 
-// teller keeps whoever waits up to date: on a terminal with one line that is written over,
-// elsewhere with a line for each tenth that is done.
+// progressReporter shows the progress of a long operation. On a terminal, it redraws a single line. Otherwise, it
+// prints a line for every 10% completed.
 type teller struct {
 	w     io.Writer
 	line  atomic.Value // string
-	clear func()       // takes the line away
+	clear func()       // erases the progress line
 	said  string
 	tenth int
 	at    time.Time
@@ -53,7 +52,7 @@ func newTeller(w io.Writer, line string) *teller {
 	return t
 }
 
-// say tells what is being done, and how far it is.
+// update reports the current activity and its progress in bytes.
 func (t *teller) say(what string, done, total uint64) {
 	now := time.Now()
 	line := what + ": " + t.pace.text(done, total, now)
@@ -66,7 +65,7 @@ func (t *teller) say(what string, done, total uint64) {
 	t.said, t.tenth, t.at = what, tenth, now
 }
 
-// note tells in words what is waited for.
+// setStatus reports a status that has no numeric progress.
 func (t *teller) note(line string) {
 	t.line.Store(line)
 	if now := time.Now(); !canDraw(t.w) && line != t.said && now.Sub(t.at) >= sayEvery {
@@ -75,8 +74,7 @@ func (t *teller) note(line string) {
 	}
 }
 
-// restoring tells how far a new cluster is with the data that it begins with; nil: it has it,
-// or begins with none.
+// updateRestore reports the progress of a new cluster's restore. It does nothing if r is nil.
 func (t *teller) restoring(r *cluster.RestoreProgress) {
 	switch {
 	case r == nil:

@@ -17,8 +17,8 @@ import (
 
 const pastForms = "a time such as " + momentForms + `, or the name of a backup`
 
-// pastMoment is the moment that people mean: a time, or that of a backup. Without an archived
-// log only the latter can be read.
+// resolveRestorePoint converts a time or a backup name to a point in time. Without log archiving, only the times of
+// backups can be read.
 func pastMoment(ctx context.Context, t target.Target, typed string) (time.Time, error) {
 	var at moment
 	wrong := at.Set(typed)
@@ -39,7 +39,7 @@ func pastMoment(ctx context.Context, t target.Target, typed string) (time.Time, 
 	return time.UnixMilli(int64(one.Taken)), nil
 }
 
-// then is where a path leads in the database, and at the moment, that the requests are about.
+// scopedPath adds the client's database and point in time to an API path.
 func (a *api) then(path string) string {
 	if a.database != 0 {
 		separator := "?"
@@ -54,7 +54,7 @@ func (a *api) then(path string) string {
 	return "/v1/past/" + url.PathEscape(a.at.UTC().Format(time.RFC3339Nano)) + strings.TrimPrefix(path, "/v1")
 }
 
-// get reads a string. What isWrongType says of the error is as with Redis commands.
+// get reads a string value. For other types, the error satisfies isWrongType, as it does for Redis commands.
 func (a *api) get(ctx context.Context, key string) (value []byte, found bool, err error) {
 	response, err := a.do(ctx, http.MethodGet, "/v1/keys/"+url.PathEscape(key), nil)
 	refusal, refused := errors.AsType[*apiRefusal](err)

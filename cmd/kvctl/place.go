@@ -18,10 +18,10 @@ import (
 const placeForms = "s3://BUCKET/PREFIX (add ?endpoint=https://HOST for stores other than AWS, and region=NAME if it is not detected) " +
 	"or a directory such as file:///var/backups"
 
-// backupPlace is a flag for where backups are kept.
+// locationValue is a flag value for a backup location.
 type backupPlace struct{ cluster.BackupPlace }
 
-// Set implements pflag.Value. What is no URL is a folder of this machine.
+// Set implements pflag.Value. Text that is not a URL is a local directory.
 func (p *backupPlace) Set(text string) error {
 	if text == "" {
 		return errors.New("expected " + placeForms)
@@ -72,10 +72,10 @@ func (p *backupPlace) String() string {
 // Type implements pflag.Value.
 func (p *backupPlace) Type() string { return "URL" }
 
-// noBackups is what --backup takes to end them.
+// noBackups is the value of --backup that disables backups.
 const noBackups = "none"
 
-// backupFlags are those of local and coordinate about backups.
+// backupFlags are the backup flags shared by local and coordinate.
 type backupFlags struct {
 	where       string
 	name        string
@@ -100,7 +100,7 @@ func (f *backupFlags) register(flags *pflag.FlagSet, ownNodes bool) {
 	}
 }
 
-// backups returns what the flags say; nil if there are none.
+// backups returns the backup settings, or nil if no backup flag is set.
 func (f *backupFlags) backups(flags *pflag.FlagSet) (*localcluster.Backups, error) {
 	if !flags.Changed("backup") {
 		var lonely error
@@ -142,7 +142,7 @@ func (f *backupFlags) backups(flags *pflag.FlagSet) (*localcluster.Backups, erro
 	return b, nil
 }
 
-// nameAfterDirectory gives a cluster with backups the name of its directory, unless it has one.
+// nameAfterDirectory defaults the cluster name recorded in backups to the name of the cluster's directory.
 func nameAfterDirectory(o *localcluster.Options) error {
 	if b := o.Backups; b == nil || b.Place.URL == "" || b.Identity.Name != "" {
 		return nil

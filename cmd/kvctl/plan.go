@@ -68,7 +68,7 @@ The plan is the one that the coordinator would make for the current state of the
 	return cmd
 }
 
-// causeWords say for people why copies are made.
+// causeDescriptions maps the cause of a move to its display text.
 var causeWords = map[string]string{
 	string(coordinator.CauseRepair):      "for repair",
 	string(coordinator.CauseReplication): "for a higher replication factor",
@@ -138,7 +138,7 @@ func printForecast(w io.Writer, f *forecast.Forecast, wide bool) error {
 
 func fromTo(before, after int) string { return arrow(units.Count(before), units.Count(after)) }
 
-// arrow is one figure, or two if it changes.
+// arrow returns "before -> after", or a single value if the two are equal.
 func arrow(before, after string) string {
 	if before == after {
 		return before

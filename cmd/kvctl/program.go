@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// program is what stands in front of another command about the same cluster, with the
-// blank between them: "kubectl kv -n shop ". It is empty in the shell.
+// program returns the prefix for suggesting another command on the same cluster, including a trailing space: "kubectl
+// kv -n shop ". In the shell, it returns "".
 func (s *session) program(cmd *cobra.Command) string {
 	if cmd.Root().Name() == "shell" {
 		return ""

@@ -8,14 +8,13 @@ import (
 	"unicode/utf8"
 )
 
-// prose is a terminal on which the lines of sentences end between words, and go on below
-// their beginning.
+// wrapWriter word-wraps terminal output with a hanging indent.
 type prose struct {
 	*os.File
 	columns int
 }
 
-// forPeople returns a writer for sentences to w. Where there is no terminal lines stay as they are.
+// wrapOutput returns a writer that word-wraps text if w is a terminal, and w itself otherwise.
 func forPeople(w io.Writer) io.Writer {
 	f, ok := w.(*os.File)
 	if columns := columnsOf(w); ok && columns > 0 {
@@ -24,7 +23,7 @@ func forPeople(w io.Writer) io.Writer {
 	return w
 }
 
-// asIs returns what forPeople was given: data are written as they are.
+// rawOutput undoes wrapOutput, for data that must be written unchanged.
 func asIs(w io.Writer) io.Writer {
 	if p, ok := w.(prose); ok {
 		return p.File
@@ -40,17 +39,18 @@ func (p prose) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// WriteString implements io.StringWriter, for which os.File has a method of its own.
+// WriteString implements io.StringWriter. It overrides the method of the embedded file, which would bypass wrapping.
 func (p prose) WriteString(text string) (int, error) { return p.Write([]byte(text)) }
 
 var (
-	// beginning is what stands before a sentence: blanks, or a word in a column of its own.
+	// linePrefix matches the part of a line that determines the hanging indent: a tag, a first column, or leading
+	// spaces.
 	beginning = regexp.MustCompile(`^(?:\[\w+\] |\S+ {2,}| *)`)
-	// piece is what a line does not end in: a word, or a command that somebody may want to copy.
+	// unbreakable matches text that must stay on one line: a word, or a command that the user may want to copy.
 	piece = regexp.MustCompile(`(?:kubectl|kvctl) [^;,()]+[;,)]*|\S+`)
 )
 
-// hang breaks lines of more than that many characters, but not pictures in colour.
+// wrapLines wraps lines longer than columns. It leaves lines with escape sequences unchanged.
 func hang(text string, columns int) string {
 	var out strings.Builder
 	for line := range strings.Lines(text) {

@@ -17,7 +17,7 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// addressesFlag adds the form in which a running cluster says where it is.
+// addressesFlag adds the -o flag that selects how a ready cluster prints its addresses.
 func addressesFlag(cmd *cobra.Command) *choice {
 	out := &choice{of: []string{"text", "json"}}
 	cmd.Flags().VarP(out, "output", "o", "output format for the addresses: text or json (default: text on a terminal, otherwise json)")
@@ -25,17 +25,17 @@ func addressesFlag(cmd *cobra.Command) *choice {
 	return out
 }
 
-// readyLine is what programs get to know of a cluster that is ready, on one line.
+// readyLine is the line of JSON printed when a cluster is ready.
 type readyLine struct {
 	Ready     bool        `json:"ready"`
 	Dir       string      `json:"dir"`
 	ClusterID string      `json:"clusterID"`
 	Nodes     []readyNode `json:"nodes"`
-	// PasswordFile has the password of the user default, if the cluster wants one.
+	// PasswordFile is the file with the default user's password, if the cluster requires one.
 	PasswordFile string `json:"passwordFile,omitempty"`
 }
 
-// passwordFile is where the password of a closed cluster is; "" if it has none.
+// passwordFile returns the path of the cluster's password file, or "" if it has none.
 func passwordFile(dir string) string {
 	own, err := target.NewLocal(dir).Login(context.Background())
 	if err != nil || !own.Given() {
@@ -50,8 +50,8 @@ type readyNode struct {
 	PID int `json:"pid"`
 }
 
-// printReady says that the cluster serves, and where. form is text, json or empty for
-// whichever suits the reader.
+// printReady announces that the cluster is ready and prints its addresses. form is "text", "json", or empty for text on
+// a terminal and JSON otherwise.
 func printReady(w io.Writer, form, dir string, s *localcluster.Status) error {
 	if form == "text" || form == "" && isTerminal(w) {
 		return welcome(w, dir, s)
@@ -63,7 +63,7 @@ func printReady(w io.Writer, form, dir string, s *localcluster.Status) error {
 	return json.NewEncoder(w).Encode(line)
 }
 
-// welcome is for people: where the nodes are, and what to type next.
+// printWelcome prints the node addresses and suggests commands to try.
 func welcome(w io.Writer, dir string, s *localcluster.Status) error {
 	fmt.Fprintf(w, "The cluster in %s is ready: %s, %s per partition.\n\n",
 		dir, units.Plural(len(s.Nodes), "node"), units.Plural(s.ReplicationFactor, "replica"))
@@ -88,7 +88,7 @@ func welcome(w io.Writer, dir string, s *localcluster.Status) error {
 	return err
 }
 
-// redisCLIFlags tells redis-cli where to go.
+// redisCLIFlags returns the redis-cli flags for connecting to address.
 func redisCLIFlags(address string) string {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || strings.HasPrefix(host, "127.") {

@@ -14,12 +14,11 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// redisTimeout is how long a reply is waited for.
+// redisTimeout is the default timeout for a reply.
 const redisTimeout = 10 * time.Second
 
-// sendRedis sends a command to a node, or to the first that can be connected to if
-// none is named, and waits so long for the reply; 0: for ever. In the shell the connection stays, with what belongs to it: MULTI,
-// SELECT, AUTH.
+// sendRedis sends a command to the named node, or to the first reachable one if node is empty. A timeout of 0 waits
+// indefinitely. The shell reuses the connection, which preserves state from MULTI, SELECT and AUTH.
 func (s *session) sendRedis(ctx context.Context, t target.Target, node string, timeout time.Duration, words []string) (*respclient.Reply, error) {
 	conn := s.takeRedis(node)
 	if conn == nil {
@@ -36,33 +35,33 @@ func (s *session) sendRedis(ctx context.Context, t target.Target, node string, t
 	reply, err := conn.Do(ctx, words...)
 	_, answered := errors.AsType[respclient.ServerError](err)
 	if err != nil && !answered {
-		_ = conn.Close() // of no more use
+		_ = conn.Close() // the connection is broken
 		return nil, fmt.Errorf("%w (%w)", keytrace.ErrUnknown, err)
 	}
 	if s.inShell && node == "" && s.redis == nil {
 		s.redis = conn
 		return reply, err
 	}
-	_ = conn.Close() // all is read
+	_ = conn.Close() // the reply was read
 	return reply, err
 }
 
-// takeRedis returns the connection that was kept for commands to any node, or nil if there
-// is none that is good for another command.
+// takeRedis removes and returns the shell's cached connection. It returns nil if a specific node is requested or there
+// is no usable connection.
 func (s *session) takeRedis(node string) *respclient.Conn {
 	conn := s.redis
 	if node != "" || conn == nil {
 		return nil
 	}
 	s.redis = nil
-	// A server that has gone, or says what nobody asked, is found out before a command
-	// is sent to it: afterwards its outcome would not be known.
+	// Probe for a closed connection or unsolicited data before sending. After a failed send, the command's outcome
+	// would be unknown.
 	err := conn.SetDeadline(time.Now().Add(time.Millisecond))
 	if err == nil {
 		err = conn.Read(new(respclient.Reply))
 	}
 	if !errors.Is(err, os.ErrDeadlineExceeded) || conn.SetDeadline(time.Time{}) != nil {
-		_ = conn.Close() // of no more use
+		_ = conn.Close() // the connection is unusable
 		return nil
 	}
 	return conn
@@ -96,7 +95,7 @@ func (s *session) connectRedis(ctx context.Context, t target.Target, node string
 				err = selectDatabase(ctx, conn, s.database)
 			}
 			if err != nil {
-				_ = conn.Close() // nothing was asked yet
+				_ = conn.Close() // no request is pending
 				return nil, err
 			}
 			return conn, nil
@@ -106,7 +105,7 @@ func (s *session) connectRedis(ctx context.Context, t target.Target, node string
 	return nil, err
 }
 
-// printable returns text as it is if a terminal can show it, or else quoted.
+// printable returns text unchanged if it is printable, and quoted otherwise.
 func printable(text string) string {
 	for _, r := range text {
 		if r == unicode.ReplacementChar || !unicode.IsPrint(r) {

@@ -15,12 +15,12 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// texts are commands that answer with lines for people.
+// plainTextCommands reply with multi-line text that is printed without quotes.
 var texts = []string{
 	"INFO", "LOLWUT", "CLIENT LIST", "CLIENT INFO", "CLUSTER INFO", "CLUSTER NODES", "LATENCY DOCTOR", "LATENCY GRAPH", "MEMORY DOCTOR", "MEMORY MALLOC-STATS",
 }
 
-// printReply writes a reply as redis-cli does: quoted, but text as it is.
+// printReply prints a reply in the style of redis-cli.
 func printReply(w io.Writer, words []string, reply *respclient.Reply) {
 	w = escape.TextWriter(w)
 	name := strings.ToUpper(strings.Join(words[:min(len(words), 2)], " "))
@@ -32,8 +32,7 @@ func printReply(w io.Writer, words []string, reply *respclient.Reply) {
 	fmt.Fprintln(w, strings.TrimRight(strings.ReplaceAll(string(reply.Text), "\r\n", "\n"), "\n"))
 }
 
-// patience is how long the reply to a command is waited for; 0: as long as it takes, because
-// the command itself waits for others.
+// replyTimeout returns the timeout for a command's reply. It is 0, meaning none, for blocking commands.
 func patience(words []string) time.Duration {
 	if spec := catalog.Commands.Lookup([]byte(words[0])); spec != nil && spec.Flags&command.Blocking != 0 {
 		return 0
@@ -41,12 +40,12 @@ func patience(words []string) time.Duration {
 	return redisTimeout
 }
 
-// isEndless tells whether the server goes on to send after the reply to a command.
+// isStreaming reports whether the server keeps sending messages after it replies to the command.
 func isEndless(words []string) bool {
 	return slices.Contains([]string{"SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "MONITOR"}, strings.ToUpper(words[0]))
 }
 
-// listen sends such a command on a connection of its own, and prints what comes until ctx ends.
+// listen sends a streaming command on a dedicated connection and prints messages until ctx is done.
 func (s *session) listen(ctx context.Context, t target.Target, node string, words []string, out, errOut io.Writer) error {
 	conn, err := s.connectRedis(ctx, t, node)
 	if err != nil {

@@ -55,7 +55,7 @@ With FILE, load keys into an existing cluster from the output of "dump" or of "G
 	return cmd
 }
 
-// clusterRestore are the flags about a new cluster.
+// clusterRestore holds the flags for creating a cluster from a backup.
 type clusterRestore struct {
 	names       []string
 	to          string
@@ -105,7 +105,7 @@ func (f *clusterRestore) run(cmd *cobra.Command, s *session) error {
 	if s.inShell {
 		return usageError{errors.New("the shell works on a single cluster: run restore outside the shell")}
 	}
-	if err := s.flags.Set("cluster", f.to); err != nil { // the session is about the new one
+	if err := s.flags.Set("cluster", f.to); err != nil { // point the session at the new cluster
 		return err
 	}
 	t, err := s.target(cmd.Context())
@@ -141,7 +141,7 @@ func (f *clusterRestore) run(cmd *cobra.Command, s *session) error {
 	return awaitRestore(cmd, s, k)
 }
 
-// what names the backup in words.
+// describeSource describes the selected backup for display.
 func (f *clusterRestore) what() string {
 	text := "the newest backup"
 	if f.Backup != "" {
@@ -159,7 +159,7 @@ func (f *clusterRestore) what() string {
 	return text
 }
 
-// locally is the command that does the same on this machine.
+// localCommand returns the equivalent kvctl local command.
 func (f *clusterRestore) locally() string {
 	words := []string{"kvctl", "local", "--dir", f.to, "--restore", f.from.String()}
 	if f.Nodes != 0 {
@@ -185,13 +185,14 @@ func (f *clusterRestore) locally() string {
 	return strings.Join(words, " ")
 }
 
-// hopeless are reasons that time does not mend: the new cluster has to be made in another way.
+// permanentRestoreFailures are the reasons that waiting cannot resolve. The cluster must be recreated with different
+// options.
 var hopeless = []string{
 	string(cluster.BackupNotFound), string(cluster.BackupDamaged), string(cluster.BackupTooNew),
 	string(cluster.BackupNotCovered), string(cluster.BackupNotEnoughRoom), string(cluster.BackupAmbiguous),
 }
 
-// awaitRestore waits until a new cluster serves what it was made of.
+// awaitRestore waits until the new cluster serves the restored data.
 func awaitRestore(cmd *cobra.Command, s *session, t target.Restorer) error {
 	began, why, p := time.Now(), "", new(pace)
 	a := waiting{target: t, out: forPeople(cmd.OutOrStdout()), goesOn: "the restore continues; " + s.program(cmd) + "status shows the progress"}
@@ -226,7 +227,7 @@ func awaitRestore(cmd *cobra.Command, s *session, t target.Restorer) error {
 	return err
 }
 
-// withCandidates adds the clusters of the location to the reason why none was restored.
+// withCandidates appends the clusters found in the backup location to a failure message.
 func withCandidates(why string, candidates []string) string {
 	if len(candidates) == 0 {
 		return why
@@ -237,7 +238,7 @@ func withCandidates(why string, candidates []string) string {
 	return why + "\nSelect one with --from-cluster:\n  " + strings.Join(candidates, "\n  ")
 }
 
-// describeRestored says whose data a cluster has, and how it differs from that cluster.
+// describeRestored describes the source of a restored cluster and how its settings differ from the original's.
 func describeRestored(r *target.Restored) string {
 	var b strings.Builder
 	if r.Cluster != "" {

@@ -24,7 +24,8 @@ import (
 )
 
 const (
-	// restoreWorkers is how many batches are in flight, and restorers how many requests for nodes that take no batches.
+	// restoreWorkers is the number of batches in flight. maxConcurrentRequests limits single-key requests, as used for
+	// nodes that do not support batches.
 	restoreWorkers = 8
 	restorers      = 128
 	// batchElements and batchBytes limit a batch of more than one record.
@@ -78,13 +79,13 @@ func temporaryFile() (_ *os.File, cleanUp func(), _ error) {
 	return file, func() { _, _ = file.Close(), os.Remove(file.Name()) }, err
 }
 
-// restoring writes a dump into a cluster. Strings and collections go through the HTTP API, where they need only the permissions of
-// their types' commands; streams and libraries go through the importer's loader.
+// dumpRestorer writes a dump to a cluster. Strings and collections go through the HTTP API, where they need only the
+// permissions for their types' commands. Streams and libraries go through the importer's loader.
 type restoring struct {
 	api *api
-	// database is where the keys go; -1: where the file says.
+	// database is the destination database, or -1 to use the databases in the file.
 	database int
-	only     dumpfile.Digests // nil: everything
+	only     dumpfile.Digests // keys to restore; nil means all
 
 	loader          *redisimport.Loader // nil until it is needed
 	inLoader        map[dumpfile.Name]bool
@@ -129,7 +130,7 @@ func (r *restoring) run(cmd *cobra.Command, file io.ReadSeeker) error {
 	return fmt.Errorf("%w (%s restored so far)", err, r.written())
 }
 
-// each calls f for the wanted records, with the database that they go to.
+// each calls f for every selected record, after setting its destination database.
 func (r *restoring) each(ctx context.Context, file io.ReadSeeker, f func(*dumpfile.Record) error) error {
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return err
@@ -177,7 +178,7 @@ func (r *restoring) write(ctx context.Context, file io.ReadSeeker) error {
 				close(queue)
 			}
 		}()
-		now := time.Now() // one time for all, so that no key is written in part
+		now := time.Now() // a single cutoff, so that no key is partially written
 		return r.each(ctx, file, func(record *dumpfile.Record) error {
 			switch {
 			case record.Expired(now):
@@ -201,7 +202,8 @@ func (r *restoring) write(ctx context.Context, file io.ReadSeeker) error {
 	return workers.Wait()
 }
 
-// writeBatches writes the records of a queue. A batch has no key twice, since its writes are not ordered.
+// writeBatches writes the records from queue in batches. A batch never contains a key twice, because its writes are
+// unordered.
 func (r *restoring) writeBatches(ctx context.Context, queue <-chan *dumpfile.Record) error {
 	var batch []*dumpfile.Record
 	names, elements, size := map[dumpfile.Name]bool{}, 0, 0
@@ -252,7 +254,7 @@ func (r *restoring) writeBatch(ctx context.Context, batch []*dumpfile.Record) er
 	return err
 }
 
-// writeToOldNode writes a record with a request of its own.
+// writeToOldNode writes one record in its own request, for nodes that do not support batches.
 func (r *restoring) writeToOldNode(ctx context.Context, k *dumpfile.Record) (err error) {
 	method, path, body, query := http.MethodPut, "/v1/keys/"+url.PathEscape(k.Name.Key), k.Value, url.Values{}
 	if k.Type != "" {

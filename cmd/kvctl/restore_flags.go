@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// restoreFlags are those of local and coordinate about what a new cluster begins with.
+// restoreFlags are the restore flags shared by local and coordinate.
 type restoreFlags struct {
 	from        backupPlace
 	cluster     string
@@ -35,7 +35,7 @@ func (f *restoreFlags) register(flags *pflag.FlagSet, ownNodes bool) {
 	}
 }
 
-// restore returns what the flags say; nil if there are none.
+// restore returns the restore settings, or nil if no restore flag is set.
 func (f *restoreFlags) restore(flags *pflag.FlagSet) (_ *localcluster.Restore, err error) {
 	if f.from.URL == "" {
 		var lonely error

@@ -64,7 +64,7 @@ With --dry-run, it only lists the keys that it would restore.`,
 type pastKeys struct {
 	session   *session
 	prefix    string
-	when      string // as it was typed
+	when      string // value of --at
 	at        time.Time
 	dryRun    bool
 	onExpired string
@@ -110,7 +110,7 @@ func (r *pastKeys) run(cmd *cobra.Command, t target.Target) error {
 		fmt.Fprintf(r.out, "%s restored as of %s: %d had been deleted, %d changed\n", back.written(), at, gone, changed)
 	}
 	deleter := &api{session: r.session, target: t}
-	if r.session.hasDatabase(cmd) { // then the names have no database
+	if r.session.hasDatabase(cmd) { // in that case, the names carry no database
 		deleter.database = r.session.databaseOf(cmd)
 	}
 	err = r.handleExpired(cmd.Context(), deleter, expired)
@@ -172,7 +172,7 @@ func (r *pastKeys) list(what string, name dumpfile.Name) {
 	}
 }
 
-// keepDifferent removes from was what has not changed, and counts the rest.
+// keepDifferent removes unchanged keys from past, and counts the deleted and changed keys that remain.
 func (r *pastKeys) keepDifferent(was, is dumpfile.Digests) (gone, changed int) {
 	for _, name := range slices.SortedFunc(maps.Keys(was), byName) {
 		has, there := is[name]

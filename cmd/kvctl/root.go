@@ -8,7 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/version"
 )
 
-// The groups of commands in the help.
+// Command groups in the help output.
 const (
 	groupData   = "data"
 	groupLook   = "look"
@@ -20,7 +20,7 @@ const (
 	groupLoad   = "load"
 )
 
-// newCommand returns all commands. They work on the cluster of the session.
+// newCommand returns the root command. Its subcommands operate on the session's cluster.
 func newCommand(s *session) *cobra.Command {
 	root := newRoot()
 	if s.plugin {
@@ -43,7 +43,7 @@ func newCommand(s *session) *cobra.Command {
 	return root
 }
 
-// addClusterCommands adds the commands that the shell has too.
+// addClusterCommands adds the commands that are also available in the shell.
 func addClusterCommands(root *cobra.Command, s *session) {
 	addGroup(root, groupData, "Keys:", newDataCommands(s)...)
 	addGroup(root, groupLook, "Inspect a cluster:", append(newLookCommands(s), newStatusCommand(s), newTopCommand(s), newWatchCommand(s), newPlanCommand(s), newRingCommand(s), newDoctorCommand(s), newUICommand(s))...)

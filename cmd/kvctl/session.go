@@ -14,28 +14,28 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// session is what the commands of one process share: which cluster they are about,
-// and the way to it. In the shell it outlives the single command.
+// session holds the state shared by the commands of one process: the selected cluster and the connections to it. In the
+// shell, it spans many commands.
 type session struct {
 	identity
 	dir  string
 	kube kube.Options
-	// plugin: this is kubectl kv, and clusters are in Kubernetes without further ado.
+	// plugin is true when running as kubectl kv, which defaults to Kubernetes.
 	plugin bool
-	flags  *pflag.FlagSet // that chose the cluster
+	flags  *pflag.FlagSet // the flags that select the cluster
 	color  choice
 
-	open target.Target // nil until it is used
-	// inShell: there are more commands to come; talking: a person types them.
+	open target.Target // nil until first use
+	// inShell is true in the shell, and interactive is true if the shell reads from a terminal.
 	inShell, talking bool
-	database         int              // that its commands are about
-	redis            *respclient.Conn // kept by the shell for Redis commands; nil if there is none
+	database         int              // selected database
+	redis            *respclient.Conn // the shell's cached connection, or nil
 }
 
-// defaultDir is the folder of a local cluster.
+// defaultDir is the default directory of a local cluster.
 const defaultDir = "ringkv-data"
 
-// register adds the flags that all commands have: most choose the cluster.
+// register adds the global flags, most of which select the cluster.
 func (s *session) register(flags *pflag.FlagSet) {
 	s.flags = flags
 	flags.StringVar(&s.dir, "dir", defaultDir, "directory of the local cluster")
@@ -48,7 +48,7 @@ func (s *session) register(flags *pflag.FlagSet) {
 	flags.Var(&s.color, "color", "when to use color: always, never or auto (on terminals, unless NO_COLOR or CLICOLOR=0 is set)")
 }
 
-// name is what the program is called by who runs it.
+// name returns the program name as the user types it.
 func (s *session) name() string {
 	if s.plugin {
 		return "kubectl kv"
@@ -56,8 +56,8 @@ func (s *session) name() string {
 	return "kvctl"
 }
 
-// inKubernetes tells whether the flags choose a KVCluster: any of its own does, and
-// --dir does not.
+// inKubernetes reports whether the session targets a KVCluster: either a Kubernetes flag is set, or kvctl runs as a
+// plugin without --dir.
 func (s *session) inKubernetes() bool {
 	given := func(name string) bool { return s.flags != nil && s.flags.Changed(name) }
 	if given("namespace") || given("cluster") || given("kubeconfig") || given("context") {
@@ -66,7 +66,7 @@ func (s *session) inKubernetes() bool {
 	return s.plugin && !given("dir")
 }
 
-// target returns the cluster that the flags choose.
+// target returns the cluster that the flags select, opening it on first use.
 func (s *session) target(ctx context.Context) (target.Target, error) {
 	switch {
 	case s.open != nil:
@@ -88,16 +88,16 @@ func (s *session) target(ctx context.Context) (target.Target, error) {
 
 func (s *session) close() {
 	if s.redis != nil {
-		_ = s.redis.Close() // all is read
+		_ = s.redis.Close() // all replies were read
 		s.redis = nil
 	}
 	if s.open != nil {
-		_ = s.open.Close() // nothing is written through it
+		_ = s.open.Close() // no buffered writes to lose
 		s.open = nil
 	}
 }
 
-// on makes the RunE of a command that works on the cluster.
+// withTarget returns a RunE that opens the cluster and calls run.
 func (s *session) on(run func(cmd *cobra.Command, t target.Target, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		t, err := s.target(cmd.Context())
@@ -108,7 +108,7 @@ func (s *session) on(run func(cmd *cobra.Command, t target.Target, args []string
 	}
 }
 
-// look makes the RunE of a command that shows something of an observation.
+// withObservation returns a RunE that observes the cluster and calls show.
 func (s *session) look(out *output, show func(w io.Writer, o *target.Observation) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, _ []string) error {
 		if err := out.check(); err != nil {
@@ -131,7 +131,7 @@ func (s *session) observe(ctx context.Context) (*target.Observation, error) {
 	return t.Observe(ctx)
 }
 
-// seeBackups completes an observation with how the backups are.
+// loadBackupStatus fills in o.Backups if it is not set.
 func (s *session) seeBackups(ctx context.Context, o *target.Observation) {
 	if o.Backups == nil {
 		o.Backups = target.Backups(ctx, s.open, o)

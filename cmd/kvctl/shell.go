@@ -78,14 +78,14 @@ func runShell(cmd *cobra.Command, s *session) error {
 	return err
 }
 
-// outlivingInterrupts returns a context for a shell at a terminal: Ctrl-C ends the
-// command that runs and nothing else, SIGTERM ends all of them. The process's own
-// context ends with the first signal of either kind, and for good.
+// interactiveContext returns a context for the interactive shell that is canceled by SIGTERM but not by Ctrl-C, which
+// should stop only the running command. The process's context is unsuitable, because the first signal of either kind
+// cancels it permanently.
 func outlivingInterrupts(ctx context.Context) (context.Context, context.CancelFunc) {
-	dropped := make(chan os.Signal, 1) // Ctrl-C between two commands kills nothing
+	dropped := make(chan os.Signal, 1) // ignore Ctrl-C between commands
 	signal.Notify(dropped, os.Interrupt)
 	ctx, stop := signal.NotifyContext(context.WithoutCancel(ctx), syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second SIGTERM ends the process at once
+	context.AfterFunc(ctx, stop) // a second SIGTERM terminates immediately
 	return ctx, func() {
 		stop()
 		signal.Stop(dropped)
@@ -100,8 +100,7 @@ func historyFile() string {
 	return filepath.Join(dir, "ringkv", "history")
 }
 
-// lineCommand returns the commands of the shell. Flags keep their values, so every
-// line gets new ones.
+// lineCommand returns the shell's command tree. Flags retain their values, so each line needs a new tree.
 func (s *session) lineCommand(out, errOut io.Writer) *cobra.Command {
 	root := newRoot()
 	root.Use, root.Short, root.Long, root.Version = "shell", "Shell commands", "", ""
@@ -114,7 +113,7 @@ func (s *session) lineCommand(out, errOut io.Writer) *cobra.Command {
 		Args:    cobra.NoArgs,
 		RunE:    func(*cobra.Command, []string) error { return shell.ErrExit },
 	})
-	root.InitDefaultHelpCmd() // now, or it is taken for a command of Redis
+	root.InitDefaultHelpCmd() // add it now, or help is treated as a Redis command
 	markUsageErrors(root)
 	root.SetOut(out)
 	root.SetErr(errOut)
@@ -122,7 +121,8 @@ func (s *session) lineCommand(out, errOut io.Writer) *cobra.Command {
 	return root
 }
 
-// commandsFollow is the standard input of a command in the shell.
+// unavailableStdin is the standard input of commands in the shell. Reads fail, because the shell itself consumes the
+// real input.
 type commandsFollow struct{}
 
 // Read implements io.Reader.
@@ -130,8 +130,8 @@ func (commandsFollow) Read([]byte) (int, error) {
 	return 0, errors.New("the shell is reading commands from standard input: use --file, or put -- before a dash that is the value")
 }
 
-// hasPassword tells whether a line must not be kept: whether some part of it is a Redis
-// command with a secret.
+// hasPassword reports whether any suffix of words is a Redis command that contains a secret. Such lines are not saved
+// in the history.
 func hasPassword(words []string) bool {
 	args := make([][]byte, len(words))
 	for i, w := range words {
@@ -145,7 +145,7 @@ func hasPassword(words []string) bool {
 	return false
 }
 
-// runLine executes one command: one of the shell, or else one of Redis.
+// runLine executes one line as a shell command, or else as a Redis command.
 func (s *session) runLine(ctx context.Context, words []string, out, errOut io.Writer) error {
 	root := s.lineCommand(out, errOut)
 	if _, _, err := root.Find(words); err != nil {
@@ -159,7 +159,7 @@ func (s *session) runLine(ctx context.Context, words []string, out, errOut io.Wr
 	return err
 }
 
-// runRedisLine sends what the shell does not know to the cluster.
+// runRedisLine sends a line to the cluster as a Redis command.
 func (s *session) runRedisLine(ctx context.Context, root *cobra.Command, words []string, out, errOut io.Writer) error {
 	t, err := s.target(ctx)
 	if err != nil {
@@ -188,8 +188,7 @@ func (s *session) runRedisLine(ctx context.Context, root *cobra.Command, words [
 	return err
 }
 
-// completeLine returns the lines that line can become, as the shells' completion
-// scripts would.
+// completeLine returns the possible completions of line, using the same mechanism as cobra's completion scripts.
 func (s *session) completeLine(ctx context.Context, line string) []string {
 	words, err := shell.Split(line)
 	if err != nil {
@@ -200,7 +199,7 @@ func (s *session) completeLine(ctx context.Context, line string) []string {
 		last = words[n-1]
 		head, words = strings.TrimSuffix(line, last), words[:n-1]
 		if head+last != line {
-			return nil // a quoted word is not completed
+			return nil // quoted words are not completed
 		}
 	}
 	var answer bytes.Buffer
@@ -213,7 +212,7 @@ func (s *session) completeLine(ctx context.Context, line string) []string {
 		return nil
 	}
 	var lines []string
-	// The last line says how to go on, as a sum of directives behind a colon.
+	// The last line is a colon followed by the bit mask of completion directives.
 	candidates, directive, _ := strings.Cut("\n"+answer.String(), "\n:")
 	how, _ := strconv.Atoi(strings.TrimSpace(directive))
 	end := " "
@@ -231,7 +230,7 @@ func (s *session) completeLine(ctx context.Context, line string) []string {
 	return lines
 }
 
-// completeRedis completes the names of Redis commands, and shows what follows them.
+// completeRedis completes Redis command names and shows their argument syntax.
 func completeRedis(head string, words []string, last string) (lines []string) {
 	specs, upper := catalog.Commands.All(), strings.ToUpper(last)
 	for _, word := range words {
@@ -239,7 +238,7 @@ func completeRedis(head string, words []string, last string) (lines []string) {
 		if i < 0 {
 			return nil
 		}
-		if len(specs[i].Subcommands) == 0 { // arguments, as redis-cli shows them
+		if len(specs[i].Subcommands) == 0 { // show the syntax, as redis-cli does
 			if last == "" && len(words) <= 2 && specs[i].Syntax != "" {
 				return []string{head, head + specs[i].Syntax}
 			}

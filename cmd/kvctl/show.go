@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// newLookCommands returns the commands that look at a cluster.
+// newInspectCommands returns the show and stats commands.
 func newLookCommands(s *session) []*cobra.Command {
 	show := &cobra.Command{
 		Use:     "show",

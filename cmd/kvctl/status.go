@@ -69,11 +69,11 @@ func nodesUp(s *target.Summary) (up int) {
 	return up
 }
 
-// screenWidth is what every terminal has.
+// screenWidth is the assumed minimum terminal width.
 const screenWidth = 80
 
-// nodeTable is a line for each node. Bars take the room that is left, and columns move
-// closer where there is none.
+// nodeTable formats one line per node. Bars use the remaining width, and the gap between columns shrinks if the table
+// is too wide.
 func nodeTable(s *target.Summary) string {
 	for _, gap := range []int{2, 1} {
 		table := nodeColumns(s, gap, 0)
@@ -97,11 +97,11 @@ func nodeColumns(s *target.Summary, gap, barWidth int) string {
 		fmt.Fprintf(t, "%s\t%s\t%d\t%d\t%s\t%s\t%s%3.0f%%\t%s\t%s\t%s\n", n.Name, n.State, n.Leaders, n.Replicas, units.Count(n.Keys),
 			dense(n.Bytes), bar(share, barWidth), 100*share, dense(n.LogBytes), dense(n.DiskFree), units.Count(n.Lag))
 	}
-	_ = t.Flush() // a Builder takes all
+	_ = t.Flush() // writes to a Builder cannot fail
 	return b.String()
 }
 
-// width is that of the widest line.
+// width returns the width of the longest line in text.
 func width(text string) (most int) {
 	for line := range strings.Lines(text) {
 		most = max(most, utf8.RuneCountInString(strings.TrimRight(line, " \n")))
@@ -109,12 +109,12 @@ func width(text string) (most int) {
 	return most
 }
 
-// dense is a number of bytes as df -h writes it: 1.5G.
+// compactBytes formats a size like df -h: 1.5G.
 func dense(n uint64) string {
 	return strings.Replace(strings.TrimSuffix(units.Bytes(n), "iB"), " ", "", 1)
 }
 
-// stateLines say in words how the cluster is.
+// stateLines describes the state of the cluster.
 func stateLines(s *target.Summary) (lines []string) {
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	if r := s.Restore; r != nil {
@@ -152,7 +152,7 @@ func stateLines(s *target.Summary) (lines []string) {
 	}
 	for _, b := range s.Blocked {
 		if strings.HasPrefix(b, "NodesDown: ") && nodesUp(s) < len(s.Nodes) {
-			continue // the nodes are listed, each with what is wrong
+			continue // the node list already shows each problem
 		}
 		add("blocked: %s", b)
 	}
@@ -168,7 +168,7 @@ func stateLines(s *target.Summary) (lines []string) {
 	return lines
 }
 
-// have begins a sentence about partitions.
+// partitionsHave returns "1 partition has" or "N partitions have".
 func have(partitions int) string {
 	if partitions == 1 {
 		return "1 partition has"
@@ -176,7 +176,7 @@ func have(partitions int) string {
 	return units.Plural(partitions, "partition") + " have"
 }
 
-// progressLine is a bar with its figures.
+// progressLine formats rebalance progress as a bar followed by totals.
 func progressLine(s *target.Summary) string {
 	done := float64(s.MovesDone) / float64(max(s.MovesTotal, 1))
 	text := fmt.Sprintf("%s %3.0f%%  %d of %d replicas", bar(done, 10), 100*done, s.MovesDone, s.MovesTotal)
@@ -189,7 +189,7 @@ func progressLine(s *target.Summary) string {
 	return text
 }
 
-// bar draws a share of 0 to 1 in width characters.
+// bar draws a fraction from 0 to 1 as a bar of the given width.
 func bar(share float64, width int) string {
 	full := int(share*float64(width) + 0.5)
 	full = min(max(full, 0), width)

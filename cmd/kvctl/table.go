@@ -6,11 +6,11 @@ import (
 	"unicode/utf8"
 )
 
-// table is text in columns. Where the terminal is too narrow for all of them, those that
-// do not fit follow in a table of their own, beside the first column again.
+// table formats text in columns. Columns that do not fit the terminal continue in another table below, which repeats
+// the first column.
 type table struct {
-	rows  [][]string // the names of the columns first
-	right bool       // all columns but the first are figures, and end below each other
+	rows  [][]string // the first row is the header
+	right bool       // right-align all columns but the first
 }
 
 const columnGap = "  "
@@ -18,8 +18,7 @@ const columnGap = "  "
 // add adds a row with a cell for each column.
 func (t *table) add(cells ...string) { t.rows = append(t.rows, cells) }
 
-// print writes the table for lines of that many characters; 0 means that they are
-// endless.
+// print writes the table, limiting lines to columns characters. 0 means no limit.
 func (t *table) print(w io.Writer, columns int) error {
 	var b strings.Builder
 	widths := t.widths()
@@ -52,7 +51,7 @@ func (t *table) widths() []int {
 	return widths
 }
 
-// write writes the first column and those before to.
+// write writes the first column and the columns in [from, to).
 func (t *table) write(b *strings.Builder, widths []int, from, to int) {
 	for _, row := range t.rows {
 		var line strings.Builder

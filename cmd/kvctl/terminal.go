@@ -12,16 +12,16 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// isTerminal tells whether a person looks at what is written.
+// isTerminal reports whether w is a terminal.
 func isTerminal(w io.Writer) bool {
 	f, ok := asIs(w).(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-// canDraw tells whether w is a terminal on which lines can be written over.
+// canDraw reports whether w is a terminal that supports redrawing lines.
 func canDraw(w io.Writer) bool { return isTerminal(w) && os.Getenv("TERM") != "dumb" }
 
-// columnsOf is how many characters a line has room for; 0 where no line ends.
+// columnsOf returns the width of the terminal w, or 0 if it is unknown or w is not a terminal.
 func columnsOf(w io.Writer) int {
 	if !isTerminal(w) {
 		return 0
@@ -33,8 +33,8 @@ func columnsOf(w io.Writer) int {
 	return columns
 }
 
-// colorful tells whether to write colours: as --color says, or else as the environment does
-// (https://no-color.org, https://bixense.com/clicolors), or else on terminals that have them.
+// useColor reports whether to write color to w. --color takes precedence, followed by the environment
+// (https://no-color.org, https://bixense.com/clicolors) and the terminal's capabilities.
 func (s *session) colorful(w io.Writer) bool {
 	switch s.color.value {
 	case "always":
@@ -52,15 +52,14 @@ func (s *session) colorful(w io.Writer) bool {
 }
 
 const (
-	// patientFor is how long people wait without asking themselves what goes on.
+	// progressDelay is how long an operation runs before its progress is shown.
 	patientFor = 2 * time.Second
-	// redrawEvery is how often a line of progress is written anew.
+	// redrawInterval is the time between redraws of the progress line.
 	redrawEvery = 200 * time.Millisecond
 )
 
-// showProgress writes on a terminal, in one line that is written over, what goes on if
-// it takes longer than a moment. The returned function takes the line away; until then
-// nothing else may be written to the terminal.
+// showProgress periodically draws the result of now on a single terminal line, starting after progressDelay. The
+// returned function erases the line. Nothing else may be written to the terminal until it is called.
 func showProgress(w io.Writer, now func() string) (done func()) {
 	if !canDraw(w) {
 		return func() {}
@@ -90,7 +89,7 @@ func showProgress(w io.Writer, now func() string) (done func()) {
 	})
 }
 
-// cut returns the beginning of a text, of that many characters at most.
+// truncate returns at most the first limit runes of text.
 func cut(text string, most int) string {
 	if runes := []rune(text); len(runes) > most {
 		return string(runes[:most])
@@ -98,7 +97,7 @@ func cut(text string, most int) string {
 	return text
 }
 
-// percent is how much of all is done.
+// percent formats done as a percentage of all.
 func percent[T int | int64 | uint64](done, all T) string {
 	return fmt.Sprintf("%.0f%%", 100*float64(done)/float64(max(all, 1)))
 }

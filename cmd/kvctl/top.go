@@ -58,7 +58,7 @@ With --keys, show the hottest keys instead. The nodes sample 1 in 64 commands ov
 			*count = 1
 		}
 		v := &topView{target: t, login: own, samples: map[string]*nodemetrics.Sample{}}
-		if _, err := v.look(cmd.Context()); err != nil { // what the first rates are measured from
+		if _, err := v.look(cmd.Context()); err != nil { // baseline for the first rates
 			return err
 		}
 		for shown := 0; *count == 0 || shown < *count; shown++ {
@@ -89,15 +89,15 @@ With --keys, show the hottest keys instead. The nodes sample 1 in 64 commands ov
 	return cmd
 }
 
-// topView remembers the last samples.
+// topView holds the latest metrics samples and the rates derived from them.
 type topView struct {
 	target  target.Target
-	login   respclient.Login // of nodes that show their metrics to some users only
+	login   respclient.Login // for nodes that require authentication for metrics
 	samples map[string]*nodemetrics.Sample
-	rates   map[string]nodemetrics.Rates // of those that answered twice
+	rates   map[string]nodemetrics.Rates // only for nodes with two consecutive samples
 }
 
-// look reads the metrics of all nodes that are up.
+// sample reads the metrics of all nodes that are up and updates the rates.
 func (v *topView) look(ctx context.Context) (*target.Observation, error) {
 	o, err := v.target.Observe(ctx)
 	if err != nil {
@@ -113,7 +113,7 @@ func (v *topView) look(ctx context.Context) (*target.Observation, error) {
 		}
 		all.Go(func() {
 			if address, err := v.target.Address(ctx, o.Nodes[i].Name, target.Metrics); err == nil {
-				now[i], _ = nodemetrics.ReadAs(ctx, address, v.login) // a node without figures is shown without
+				now[i], _ = nodemetrics.ReadAs(ctx, address, v.login) // on error, the node is shown without rates
 			}
 		})
 	}
@@ -131,7 +131,7 @@ func (v *topView) look(ctx context.Context) (*target.Observation, error) {
 	return o, nil
 }
 
-// commandKind says what a command does to the keys.
+// commandKind classifies a command as "read", "write", or "" for neither.
 func commandKind(name string) string {
 	spec := catalog.Commands.Lookup([]byte(name))
 	switch {
@@ -145,7 +145,7 @@ func commandKind(name string) string {
 	return ""
 }
 
-// topRow is one node as JSON.
+// topRow is the JSON output for one node.
 type topRow struct {
 	target.NodeSummary
 	Rates *nodemetrics.Rates `json:"rates,omitempty"`
@@ -191,12 +191,12 @@ func (v *topView) show(w io.Writer, o *target.Observation, live bool) error {
 	return redraw(w, b.String(), live)
 }
 
-// redraw writes a screen in place of the one before, if live.
+// redraw writes a screen of output. If live is true, it overwrites the previous screen.
 func redraw(w io.Writer, screen string, live bool) error {
 	if columns := columnsOf(w); columns > 0 {
 		screen = hang(screen, columns)
 	}
-	if live { // home, and what was there before goes with each line
+	if live { // move the cursor home and erase leftovers of the previous screen
 		screen = "\x1b[H" + strings.ReplaceAll(screen, "\n", "\x1b[K\n") + "\x1b[J"
 	}
 	_, err := io.WriteString(w, screen)

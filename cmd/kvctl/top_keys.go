@@ -16,19 +16,19 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// hotShown is how many keys fit on a screen.
+// maxHotKeys is the number of keys that fit on a screen.
 const hotShown = 20
 
-// hotRow is a key as JSON.
+// hotRow is the JSON output for one key.
 type hotRow struct {
 	Key       string  `json:"key,omitempty"`
-	KeyBase64 string  `json:"keyBase64,omitempty"` // of a key that is no UTF-8
+	KeyBase64 string  `json:"keyBase64,omitempty"` // if the key is not UTF-8
 	Database  int     `json:"database"`
 	Reads     float64 `json:"reads"`
 	Writes    float64 `json:"writes"`
 }
 
-// topKeys shows the hottest keys, so many times; 0: until ctx ends.
+// topKeys shows the hottest keys count times, or until ctx is done if count is 0.
 func topKeys(ctx context.Context, w io.Writer, t target.Target, out *output, interval time.Duration, count int) error {
 	for shown := 1; ; shown++ {
 		keys, silent, err := hotKeys(ctx, t)
@@ -53,7 +53,8 @@ func topKeys(ctx context.Context, w io.Writer, t target.Target, out *output, int
 	}
 }
 
-// hotKeys asks all nodes, each of which knows its own clients. silent are those that say nothing.
+// hotKeys queries all nodes, because each samples only its own clients. It also returns the names of the nodes that did
+// not respond.
 func hotKeys(ctx context.Context, t target.Target) (_ []hotRow, silent []string, _ error) {
 	o, err := t.Observe(ctx)
 	if err != nil {
@@ -82,7 +83,7 @@ func hotKeys(ctx context.Context, t target.Target) (_ []hotRow, silent []string,
 	return mergeHotKeys(answers), silent, nil
 }
 
-// mergeHotKeys adds up what the nodes say, the hottest keys first.
+// mergeHotKeys sums the nodes' results and returns the hottest keys first.
 func mergeHotKeys(answers [][]cluster.HotKey) []hotRow {
 	rows := []hotRow{}
 	for _, k := range cluster.Hottest(answers...) {

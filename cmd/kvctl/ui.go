@@ -66,16 +66,17 @@ In Kubernetes, the command forwards a local port to the nodes until you press Ct
 	return cmd
 }
 
-// way leads a browser to a node: always to the same one, since a login counts for one, until that does not answer.
+// consoleProxy forwards browser connections to a node. It sticks to one node until that node fails, because a console
+// login is valid on only one node.
 type way struct {
 	target target.Target
 
-	mu      sync.Mutex // also of the search for a node
+	mu      sync.Mutex // also held while picking a node
 	address string
 	asked   int
 }
 
-// serve takes connections until ctx ends.
+// serve accepts connections until ctx is done.
 func (w *way) serve(ctx context.Context, from net.Listener) error {
 	defer context.AfterFunc(ctx, func() { _ = from.Close() })()
 	for {
@@ -90,12 +91,12 @@ func (w *way) serve(ctx context.Context, from net.Listener) error {
 			defer browser.Close()
 			node, err := w.dial(ctx)
 			if err != nil {
-				return // the browser says that nobody answers
+				return // the browser reports the failed connection
 			}
 			defer node.Close()
 			defer context.AfterFunc(ctx, func() { _ = node.Close() })()
 			go func() {
-				_, _ = io.Copy(node, browser) // whoever ends, ends both
+				_, _ = io.Copy(node, browser) // when either side closes, close both
 				_ = node.Close()
 			}()
 			_, _ = io.Copy(browser, node)
@@ -103,7 +104,7 @@ func (w *way) serve(ctx context.Context, from net.Listener) error {
 	}
 }
 
-// dial connects to the node, or to another one.
+// dial connects to the current node, failing over to another if necessary.
 func (w *way) dial(ctx context.Context) (conn net.Conn, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -123,7 +124,7 @@ func (w *way) dial(ctx context.Context) (conn net.Conn, err error) {
 	return nil, err
 }
 
-// browse opens an address in the browser of whoever sits at this machine.
+// openBrowser opens url in the user's browser.
 func browse(url string) error {
 	program := os.Getenv("BROWSER")
 	switch runtime.GOOS {

@@ -15,7 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 )
 
-// TestTheWayToTheConsoleOutlivesANode: a browser stays with one node as long as it answers.
+// TestConsoleProxyFailsOver checks that the proxy sticks to one node until that node stops responding.
 func TestTheWayToTheConsoleOutlivesANode(t *testing.T) {
 	seen := targettest.Observe(2, 1, 1)
 	var nodes []*httptest.Server

@@ -8,7 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-// unattended is an error if nobody is there to carry out a change.
+// staleError returns an error if no operator is available to apply changes.
 func unattended(o *target.Observation) error {
 	if o.Stale == "" {
 		return nil
@@ -16,13 +16,12 @@ func unattended(o *target.Observation) error {
 	return fmt.Errorf("%s (%s)", o.Stale, o.Remedy)
 }
 
-// errRecorded is what becomes of a wish then.
+// errRecorded extends an error from staleError to say that the change is recorded but not applied.
 func errRecorded(away error) error {
 	return fmt.Errorf("%w: the change is recorded, but will not be applied until this is fixed", away)
 }
 
-// attended makes changing commands say when nobody is there to carry the change out,
-// and not wait for it then.
+// withOperatorCheck makes the commands report an unavailable operator instead of waiting for it.
 func (s *session) attended(commands []*cobra.Command) []*cobra.Command {
 	for _, c := range commands {
 		var away error

@@ -20,8 +20,7 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// ordinaryRules are those of a user who was given none: an application that has the cluster for
-// itself.
+// defaultRules apply to a user added without rules. They suit an application that has the cluster to itself.
 var ordinaryRules = []string{"~*", "&*", "+@all", "-@admin"}
 
 func newUserCommand(s *session) *cobra.Command {
@@ -41,7 +40,7 @@ Setting the first password of the default user enables authentication: from then
 	return cmd
 }
 
-// acl sends a command about users and returns its reply, which is no error.
+// acl sends an ACL command and returns its reply. An error reply is returned as an error.
 func (s *session) acl(ctx context.Context, t target.Target, words ...string) (*respclient.Reply, error) {
 	reply, err := s.sendRedis(ctx, t, "", redisTimeout, words)
 	if reply == nil {
@@ -53,7 +52,7 @@ func (s *session) acl(ctx context.Context, t target.Target, words ...string) (*r
 	return reply, err
 }
 
-// userInfo is a line of user list.
+// userInfo is one row of the output of user list.
 type userInfo struct {
 	Name      string `json:"name"`
 	Enabled   bool   `json:"enabled"`
@@ -61,7 +60,7 @@ type userInfo struct {
 	Rules     string `json:"rules"`
 }
 
-// parseUser reads a line of ACL LIST, and leaves the hashes of passwords out.
+// parseUser parses a line of ACL LIST, dropping the password hashes.
 func parseUser(line string) (userInfo, bool) {
 	words := strings.Fields(line)
 	if len(words) < 3 || words[0] != "user" {
@@ -122,7 +121,7 @@ func newUserListCommand(s *session) *cobra.Command {
 	return cmd
 }
 
-// noPasswords refuses rules with passwords.
+// rejectPasswordRules returns an error if any rule contains a password or hash.
 func noPasswords(rules []string) error {
 	if slices.ContainsFunc(rules, func(r string) bool { return r != "" && strings.ContainsRune("<>#!", rune(r[0])) }) {
 		return usageError{errors.New("passwords on the command line are visible to other users, so kvctl generates one; to set your own, run ACL SETUSER in kvctl shell")}
@@ -130,7 +129,7 @@ func noPasswords(rules []string) error {
 	return nil
 }
 
-// handOut prints a new secret, and nothing else to the standard output.
+// printSecret prints a new secret to standard output and its label to standard error.
 func handOut(cmd *cobra.Command, what, secret string) {
 	fmt.Fprintf(cmd.ErrOrStderr(), "%s (shown only once):\n", what)
 	fmt.Fprintln(cmd.OutOrStdout(), secret)
@@ -243,7 +242,7 @@ In Kubernetes, the passwords of the default user and of KVUsers are stored in Se
 				return fmt.Errorf("the password was changed, but could not be saved in the cluster's directory: %w", err)
 			}
 		}
-		s.found = nil // it may be this session's own
+		s.found = nil // the session's own password may have changed
 		what := "New password for " + printable(args[0]) + ", in addition to the old one"
 		if len(had) == 0 {
 			what = "First password for " + printable(args[0]) + ", which needed none until now"
@@ -254,7 +253,7 @@ In Kubernetes, the passwords of the default user and of KVUsers are stored in Se
 	return cmd
 }
 
-// rotateThere rotates a password that Kubernetes keeps. It returns false if it keeps none.
+// rotateInSecret rotates a password stored in a Kubernetes Secret. It returns false if the user has no such Secret.
 func (s *session) rotateThere(cmd *cobra.Command, t target.Target, name string, finish bool) (done bool, err error) {
 	keeper, ok := t.(target.Rotator)
 	if !ok {
@@ -278,7 +277,7 @@ func (s *session) rotateThere(cmd *cobra.Command, t target.Target, name string, 
 	return true, nil
 }
 
-// finishRotation leaves a user only the password that is read from the standard input.
+// finishRotation revokes all of a user's passwords except the one read from standard input.
 func (s *session) finishRotation(cmd *cobra.Command, t target.Target, name string, had []string) error {
 	text, err := readInput(cmd)
 	if err != nil {
@@ -365,7 +364,7 @@ func newUserKickCommand(s *session) *cobra.Command {
 				if err != nil {
 					return fmt.Errorf("%s: %w", o.Nodes[i].Name, err)
 				}
-				n, _ := strconv.Atoi(string(reply.Text)) // it is an integer
+				n, _ := strconv.Atoi(string(reply.Text)) // the reply is always an integer
 				ended += n
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%s closed\n", units.Plural(ended, "connection"))
@@ -390,7 +389,7 @@ Other subcommands are sent to the cluster as the Redis ACL command, for example:
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		},
 	}
-	cmd.Flags().SetInterspersed(false) // what follows is Redis' own
+	cmd.Flags().SetInterspersed(false) // later arguments belong to the Redis command
 	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
 		reply, err := s.acl(cmd.Context(), t, append([]string{"ACL"}, args...)...)
 		if err != nil {

@@ -13,13 +13,13 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// oldLogins are clients that are connected with a password that is not their user's newest.
+// oldLogins summarizes a user's connections that authenticated with a password other than the newest.
 type oldLogins struct {
 	clients int
 	hosts   map[string]bool
 }
 
-// withOldPasswords returns them by user, from all nodes that answer.
+// findOldLogins collects oldLogins by user from all nodes that are up.
 func (s *session) withOldPasswords(ctx context.Context, t target.Target) (map[string]oldLogins, error) {
 	o, err := t.Observe(ctx)
 	if err != nil {
@@ -41,7 +41,7 @@ func (s *session) withOldPasswords(ctx context.Context, t target.Target) (map[st
 	return found, nil
 }
 
-// noteOldLogin takes a line of CLIENT LIST.
+// noteOldLogin adds a line of CLIENT LIST to found if the client used an old password.
 func noteOldLogin(found map[string]oldLogins, line string) {
 	about := map[string]string{}
 	for field := range strings.FieldsSeq(line) {
@@ -64,7 +64,7 @@ func noteOldLogin(found map[string]oldLogins, line string) {
 	found[about["user"]] = old
 }
 
-// tellOldLogins says who still has an old password of a user, or of all with name "".
+// printOldLogins prints the connections that use an old password of the named user, or of any user if name is empty.
 func (s *session) tellOldLogins(ctx context.Context, w io.Writer, t target.Target, name string) error {
 	found, err := s.withOldPasswords(ctx, t)
 	if err != nil {

@@ -24,7 +24,7 @@ func warnOfAdminRights(w io.Writer, program, name string, rules []string) {
 	}
 	users, err := access.Open().Apply(cluster.ChangeUsers{Set: []cluster.SetUser{{Name: "probe", Rules: rules}}})
 	if err != nil || named("+@admin") {
-		return // the server has accepted the rules, so an error only means that it is newer
+		return // the server accepted the rules, so an error means it is newer than kvctl
 	}
 	var allowed []string
 	for _, command := range disruptiveCommands {

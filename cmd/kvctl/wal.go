@@ -37,7 +37,7 @@ Lines that start with # describe the log itself. Older changes are in the snapsh
 				return err
 			}
 			out, at := bufio.NewWriter(cmd.OutOrStdout()), newReading(l)
-			if !isTerminal(cmd.OutOrStdout()) { // there the lines show how far it is
+			if !isTerminal(cmd.OutOrStdout()) { // on a terminal, the output itself shows progress
 				defer showProgress(cmd.ErrOrStderr(), at.String)()
 			}
 			err = dumpLog(out, l, at, places, all)
@@ -53,10 +53,10 @@ Lines that start with # describe the log itself. Older changes are in the snapsh
 	return cmd
 }
 
-// logFolders are where a node has its log and its snapshots.
+// logDirs are a node's log and snapshot directories.
 type logFolders struct{ log, snapshots string }
 
-// findLog finds the folders from any of the folders around them.
+// findLog locates the log, given a node's directory, its data directory or the log directory itself.
 func findLog(dir string) (logFolders, error) {
 	if info, err := os.Stat(dir); err != nil {
 		return logFolders{}, err
@@ -71,8 +71,7 @@ func findLog(dir string) (logFolders, error) {
 	return logFolders{}, fmt.Errorf("no write-ahead log found in %s", dir)
 }
 
-// dumpLog prints what is in the log. It returns errReported if some of it is
-// damaged.
+// dumpLog prints the contents of the log. It returns errReported if any of it is corrupt.
 func dumpLog(out io.Writer, l logFolders, at *reading, places, all bool) error {
 	var damaged bool
 	for item, err := range wal.Dump(vfs.OS{}, l.log) {
@@ -109,24 +108,25 @@ func dumpLog(out io.Writer, l logFolders, at *reading, places, all bool) error {
 	return nil
 }
 
-// folders completes the names of folders.
+// completeDirs completes directory names.
 func folders(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 	return nil, cobra.ShellCompDirectiveFilterDirs
 }
 
-// reading is how far the reading of a log is. One goroutine reads, any may ask.
+// readProgress tracks how much of a log has been read. One goroutine updates it, and others may call String
+// concurrently.
 type reading struct {
-	segments int // in all
+	segments int // total number of segments
 	last     uint64
-	begun    atomic.Int64 // segments
+	begun    atomic.Int64 // segments reached so far
 }
 
 func newReading(l logFolders) *reading {
-	segments, _ := filepath.Glob(filepath.Join(l.log, "*.wal")) // the pattern is right
+	segments, _ := filepath.Glob(filepath.Join(l.log, "*.wal")) // the pattern is valid
 	return &reading{segments: len(segments)}
 }
 
-// reached notes that something of a segment was read.
+// reached notes that a record was read from segment.
 func (r *reading) reached(segment uint64) {
 	if segment != r.last {
 		r.last = segment
@@ -134,7 +134,7 @@ func (r *reading) reached(segment uint64) {
 	}
 }
 
-// String says it for people.
+// String formats the progress for display.
 func (r *reading) String() string {
 	return fmt.Sprintf("reading the log: segment %d of %d", max(r.begun.Load(), 1), r.segments)
 }

@@ -13,8 +13,7 @@ import (
 // entryNormal is the kind of entries that carry commands: raftpb.EntryNormal.
 const entryNormal = 0
 
-// commandLines returns a line for each change that a record carries; none for
-// records without commands.
+// commandLines returns one line per change in a record, or nil if the record has no commands.
 func commandLines(r *wal.Record) ([]string, error) {
 	if r.Type != wal.TypeEntry || r.Kind != entryNormal || len(r.Payload) == 0 {
 		return nil, nil
@@ -34,8 +33,8 @@ func commandLines(r *wal.Record) ([]string, error) {
 	}
 }
 
-// appendCommandLines prints a command. SET and MSET are PUTs, DEL, UNLINK and the
-// deletion of expired keys are DELs, one for each key.
+// appendCommandLines appends the lines for one command. SET and MSET become one PUT per key. DEL, UNLINK and
+// expirations become one DEL per key.
 func appendCommandLines(lines []string, args [][]byte) []string {
 	switch name := strings.ToUpper(string(args[0])); {
 	case name == "SET" && len(args) >= 3:
@@ -69,7 +68,7 @@ func line(name string, args [][]byte) string {
 	return b.String()
 }
 
-// quoted returns a word as it is if it is one plain word.
+// quoted returns word, quoted if it is empty or contains spaces or special characters.
 func quoted(word []byte) string {
 	for _, c := range word {
 		if c <= ' ' || c >= 0x7f || c == '"' || c == '\\' {
@@ -93,7 +92,7 @@ func placeOf(r *wal.Record) string {
 	return place
 }
 
-// describeRecord is for records that carry no command.
+// describeRecord describes a record that has no commands.
 func describeRecord(r *wal.Record) string {
 	text := placeOf(r) + ": " + r.Type.String()
 	if r.Type == wal.TypeEntry && r.Kind != entryNormal {

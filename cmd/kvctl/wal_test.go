@@ -15,7 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// writeLog makes a node's folder whose log has one entry with these commands.
+// writeLog creates a node directory whose log has one entry with the given commands.
 func writeLog(t *testing.T, commands ...[]string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -69,7 +69,7 @@ func TestDumpPrintsPutAndDel(t *testing.T) {
 	require.Contains(t, out, "no damage\n")
 }
 
-// spoil changes a bit of the first segment, where text begins.
+// corruptLog flips a bit in the first segment, at the first occurrence of text.
 func spoil(t *testing.T, dir, text string) {
 	t.Helper()
 	segments, err := filepath.Glob(filepath.Join(dir, "log", "*.wal"))

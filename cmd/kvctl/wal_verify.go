@@ -54,7 +54,7 @@ The exit code is 1 if anything is damaged. An incomplete write at the end of the
 	return cmd
 }
 
-// logVerdict is what was found in a log.
+// verifyResult is the result of verifying a log.
 type logVerdict struct {
 	OK        bool   `json:"ok"`
 	NodeID    string `json:"nodeID"`
@@ -62,31 +62,29 @@ type logVerdict struct {
 	Records   int    `json:"records"`
 	Entries   int    `json:"entries"`
 	Commands  int    `json:"commands"`
-	Replicas  int    `json:"replicas"` // that can go on
+	Replicas  int    `json:"replicas"` // recoverable replicas
 	Snapshots int    `json:"snapshots"`
-	// Clean: the log was closed in order.
+	// Clean is true if the log was closed cleanly.
 	Clean   bool      `json:"clean"`
-	Torn    *place    `json:"torn,omitempty"` // an unfinished write at the end
+	Torn    *place    `json:"torn,omitempty"` // an incomplete write at the end
 	Damage  []place   `json:"damage,omitempty"`
 	Refused []refusal `json:"refused,omitempty"`
-	// Undecodable are entries whose commands make no sense although their checksum
-	// is right.
+	// Undecodable lists the entries that have a valid checksum but cannot be decoded.
 	Undecodable []string `json:"undecodable,omitempty"`
-	// Unaccounted is how many records are lost without it being known of which
-	// partition; see wal.Recovery.
+	// Unaccounted is the number of lost records whose partition is unknown; see wal.Recovery.
 	Unaccounted int64  `json:"unaccounted,omitempty"`
-	NodeState   string `json:"nodeState,omitempty"` // why the node's own state may be old
+	NodeState   string `json:"nodeState,omitempty"` // why the node's own state may be stale
 }
 
-// place is a part of the log.
+// logRegion is a byte range in the log.
 type place struct {
 	Segment uint64 `json:"segment"`
 	Offset  int64  `json:"offset"`
-	Bytes   int64  `json:"bytes,omitempty"` // 0 if not known
+	Bytes   int64  `json:"bytes,omitempty"` // 0 if unknown
 	Reason  string `json:"reason,omitempty"`
 }
 
-// refusal is a partition that could have lost something.
+// quarantinedPartition is a partition that the node would not load because it may have lost data.
 type refusal struct {
 	Partition uint32 `json:"partition"`
 	Segment   uint64 `json:"segment"`
@@ -94,8 +92,7 @@ type refusal struct {
 	Reason    string `json:"reason"`
 }
 
-// verifyLog counts what is there, and recovers the log as a starting node would,
-// without changing it.
+// verifyLog runs the same recovery as a starting node, without modifying the log, and counts the log's contents.
 func verifyLog(l logFolders, at *reading) (*logVerdict, error) {
 	recovery, err := wal.Verify(wal.Options{FS: vfs.OS{}, Dir: l.log, SnapshotDir: l.snapshots})
 	if errors.Is(err, syscall.EWOULDBLOCK) {
@@ -117,7 +114,7 @@ func verifyLog(l logFolders, at *reading) (*logVerdict, error) {
 		return nil, err
 	}
 	for _, r := range recovery.Replicas {
-		if r.Snapshot != nil && r.Snapshot.File != "" { // without a file: an empty beginning
+		if r.Snapshot != nil && r.Snapshot.File != "" { // an empty initial snapshot has no file
 			v.Snapshots++
 		}
 	}
@@ -132,7 +129,7 @@ func verifyLog(l logFolders, at *reading) (*logVerdict, error) {
 	return v, nil
 }
 
-// count looks at every record.
+// count scans all records and fills in the totals.
 func (v *logVerdict) count(l logFolders, at *reading) error {
 	segments := map[uint64]bool{}
 	for item, err := range wal.Dump(vfs.OS{}, l.log) {
@@ -140,7 +137,7 @@ func (v *logVerdict) count(l logFolders, at *reading) error {
 		case err != nil:
 			return err
 		case item.Damage != nil:
-			continue // recovery has judged it
+			continue // already classified by recovery
 		}
 		r := &item.Record
 		at.reached(r.Segment)

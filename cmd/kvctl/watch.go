@@ -64,7 +64,7 @@ With KEY or --prefix, watch keys. Each change is printed once, and changes to th
 		case request != nil:
 			return watchKeys(ctx, cmd, s, t, request, out.form)
 		}
-		if isTerminal(cmd.OutOrStdout()) { // or it looks as if nothing happened
+		if isTerminal(cmd.OutOrStdout()) { // otherwise the command appears to hang
 			fmt.Fprintln(cmd.ErrOrStderr(), "watching; press Ctrl-C to stop")
 		}
 		return watchCluster(ctx, forPeople(cmd.OutOrStdout()), t, out.form)
@@ -72,7 +72,7 @@ With KEY or --prefix, watch keys. Each change is printed once, and changes to th
 	return cmd
 }
 
-// watchCluster prints what changes until ctx ends.
+// watchCluster prints cluster changes until ctx is done.
 func watchCluster(ctx context.Context, w io.Writer, t target.Target, form string) error {
 	before, err := t.Observe(ctx)
 	if err != nil {

@@ -24,14 +24,14 @@ import (
 )
 
 const (
-	// watchSilence is how long a node may send nothing, not even a heartbeat, before
-	// another one is asked: three heartbeats.
+	// watchIdleTimeout is how long a stream may be idle before the watch moves to another node. It equals three
+	// heartbeat intervals.
 	watchSilence = 15 * time.Second
-	// watchRetry is the pause before another node is asked.
+	// retryInterval is the delay before trying another node.
 	watchRetry = 200 * time.Millisecond
 )
 
-// keyWatchFlags choose keys to watch, and from where.
+// keyWatchFlags select the keys to watch and the starting position.
 type keyWatchFlags struct {
 	prefix, resume string
 	after          uint64
@@ -47,7 +47,7 @@ func (f *keyWatchFlags) register(cmd *cobra.Command) {
 	f.given = flags.Changed
 }
 
-// keys tells whether keys are to be watched, and not the cluster.
+// watchesKeys reports whether the command watches keys rather than the cluster.
 func (f *keyWatchFlags) keys(args []string) bool {
 	return len(args) > 0 || f.given("prefix") || f.given("after-version") || f.given("resume") || f.given("db")
 }
@@ -77,7 +77,7 @@ func (f *keyWatchFlags) request(args []string) (*kvv1.WatchRequest, error) {
 	return r, nil
 }
 
-// watchKeys prints the changes until ctx ends, and how to go on after that.
+// watchKeys prints key changes until ctx is done, followed by the token for resuming.
 func watchKeys(ctx context.Context, cmd *cobra.Command, s *session, t target.Target, r *kvv1.WatchRequest, form string) error {
 	out, errOut, begun := cmd.OutOrStdout(), cmd.ErrOrStderr(), false
 	encoder := json.NewEncoder(escape.JSONWriter(out))
@@ -111,17 +111,17 @@ func watchKeys(ctx context.Context, cmd *cobra.Command, s *session, t target.Tar
 	return err
 }
 
-// keyWatch follows keys through whichever node answers. Every change comes once, and
-// those of one key in order: a stream that breaks goes on where it was.
+// keyWatch watches keys through any node that responds. A broken stream resumes where it stopped, so each change is
+// delivered once and the changes to a key stay in order.
 type keyWatch struct {
 	target  target.Target
 	request *kvv1.WatchRequest
 	login   func(context.Context) (respclient.Login, error)
 	print   func(*kvv1.WatchResponse) error
-	trouble func(error) // is told why another node is asked; once until something comes
+	trouble func(error) // called before a retry, at most once between messages
 }
 
-// run follows until ctx ends, which is no error, or until going on makes no sense.
+// run watches until a permanent error occurs, or returns nil when ctx is done.
 func (w *keyWatch) run(ctx context.Context) error {
 	told := false
 	for attempt := 0; ; attempt++ {
@@ -146,10 +146,10 @@ func (w *keyWatch) run(ctx context.Context) error {
 	}
 }
 
-// errNoNodeAnswers passes: nodes come back.
+// errNoNodeResponds is retryable, because nodes may recover.
 var errNoNodeAnswers = errors.New("no node responds")
 
-// httpAddress returns the HTTP port of one of the nodes that are up, another for each attempt.
+// httpAddress returns the HTTP address of a node that is up. Successive attempts start at different nodes.
 func httpAddress(ctx context.Context, t target.Target, attempt int) (string, error) {
 	o, err := t.Observe(ctx)
 	if err != nil {
@@ -168,11 +168,11 @@ func httpAddress(ctx context.Context, t target.Target, attempt int) (string, err
 	return "", errNoNodeAnswers
 }
 
-// stream reads from one node, and moves the request on with what comes.
+// stream reads from one node, advancing the request's resume token after each message.
 func (w *keyWatch) stream(ctx context.Context, address string, came func()) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	// Canceled for silence, it is no error of a kind that is final.
+	// Cancel an idle stream. The resulting error is retryable.
 	silence := time.AfterFunc(watchSilence, cancel)
 	defer silence.Stop()
 	l, err := w.login(ctx)
@@ -196,7 +196,7 @@ func (w *keyWatch) stream(ctx context.Context, address string, came func()) erro
 			return finalError{err}
 		}
 		w.request.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: m.GetResumeToken()}
-		silence.Reset(watchSilence) // whoever reads may have taken their time
+		silence.Reset(watchSilence) // printing may have blocked
 	}
 	if stream.Err() != nil {
 		return stream.Err()
@@ -204,13 +204,13 @@ func (w *keyWatch) stream(ctx context.Context, address string, came func()) erro
 	return errors.New("the node closed the watch")
 }
 
-// oneNode asks nobody but the node: what it is told about the user is for nobody else.
+// noRedirectClient does not follow redirects, so credentials are sent only to the intended node.
 var oneNode = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 
-// finalError is one that another node cannot help with.
+// permanentError marks an error that retrying on another node cannot fix.
 type finalError struct{ error }
 
-// passes tells whether another node, or the same one later, may do better.
+// isRetryable reports whether a request may succeed later or on another node.
 func passes(err error) bool {
 	if _, final := errors.AsType[finalError](err); final || errors.Is(err, target.ErrUnreachable) || errors.Is(err, errNoLogin) {
 		return false
@@ -226,29 +226,29 @@ func passes(err error) bool {
 	return true
 }
 
-// keyChange is a line of watch -o json about keys. The first, "begin", says that the
-// watch runs, and has nothing but a token.
+// keyChange is a line of watch -o json for keys. The first line has the kind "begin", signals that the watch is
+// established, and carries only a token.
 type keyChange struct {
 	At          time.Time `json:"at"`
 	Kind        string    `json:"kind"` // begin, put, delete, expire or clear
 	Key         string    `json:"key,omitempty"`
-	KeyBase64   string    `json:"keyBase64,omitempty"` // of a key that is no UTF-8
+	KeyBase64   string    `json:"keyBase64,omitempty"` // if the key is not UTF-8
 	Value       string    `json:"value,omitempty"`
-	ValueBase64 string    `json:"valueBase64,omitempty"` // of a value that is no UTF-8
-	Type        string    `json:"type,omitempty"`        // hash, list, set or sorted_set; missing: a string
-	// Elements are what another type has.
+	ValueBase64 string    `json:"valueBase64,omitempty"` // if the value is not UTF-8
+	Type        string    `json:"type,omitempty"`        // hash, list, set or sorted_set; omitted for a string
+	// Elements holds the contents of a non-string value.
 	Elements []rpc.ElementJSON `json:"elements,omitempty"`
-	// ValueOmitted: there was too much to be kept for watches, or elements have changed again; get shows it.
+	// ValueOmitted is true if the value was too large to retain for watches or its elements have changed again. Use get
+	// to read it.
 	ValueOmitted bool       `json:"valueOmitted,omitempty"`
 	Expires      *time.Time `json:"expires,omitempty"`
 	Partition    *uint32    `json:"partition,omitempty"`
-	Revision     uint64     `json:"revision,omitempty"` // the partition's; of a put it is the version
-	// ResumeToken goes on after this line; only the last of changes that came together
-	// has it.
+	Revision     uint64     `json:"revision,omitempty"` // partition revision; for a put, the key's version
+	// ResumeToken resumes the watch after this line. Only the last change of each message has one.
 	ResumeToken string `json:"resumeToken,omitempty"`
 }
 
-// kindNames are what changes are called: as JSON, and to people.
+// kindNames maps an event kind to its JSON name and its display name.
 var kindNames = map[kvv1.Event_Kind][2]string{
 	kvv1.Event_KIND_PUT:    {"put", "PUT"},
 	kvv1.Event_KIND_DELETE: {"delete", "DEL"},
@@ -256,7 +256,7 @@ var kindNames = map[kvv1.Event_Kind][2]string{
 	kvv1.Event_KIND_CLEAR:  {"clear", "CLEARED"},
 }
 
-// printKeyChange writes a change for people.
+// printKeyChange prints a change as text.
 func printKeyChange(w io.Writer, at time.Time, e *kvv1.Event) error {
 	text := kindNames[e.GetKind()][1]
 	switch e.GetKind() {
@@ -300,7 +300,7 @@ func encodeKeyChanges(encoder *json.Encoder, at time.Time, m *kvv1.WatchResponse
 	return nil
 }
 
-// shownValue is what a key holds since a change, for people.
+// shownValue formats the value of a put event for display.
 func shownValue(e *kvv1.Event) (string, error) {
 	of := typeOf(e.GetItem())
 	switch {
@@ -315,7 +315,7 @@ func shownValue(e *kvv1.Event) (string, error) {
 	return printable(string(e.GetItem().GetValue())), nil
 }
 
-// typeOf names what a key holds, as the HTTP API does; "" is a string.
+// typeOf returns the HTTP API's name for the type of item, or "" for a string.
 func typeOf(item *kvv1.KeyValue) string {
 	if item.GetType() == kvv1.Type_TYPE_STRING {
 		return ""
@@ -325,7 +325,7 @@ func typeOf(item *kvv1.KeyValue) string {
 
 func encodeToken(token []byte) string { return base64.RawURLEncoding.EncodeToString(token) }
 
-// textOrBase64 returns bytes in the form that JSON has for them.
+// textOrBase64 returns b as text if it is valid UTF-8, and in base64 otherwise.
 func textOrBase64(b []byte) (text, base64Text string) {
 	if utf8.Valid(b) {
 		return string(b), ""

@@ -12,10 +12,10 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// conditions makes metrics of the KVClusters' status, for alerts: of every condition, and of the nodes.
+// statusCollector exports the conditions and node counts of KVClusters as metrics for alerting.
 type conditions struct{ clusters client.Reader }
 
-// Prometheus gives every metric of a pod the label namespace: it would be that of the operator.
+// The label is kvcluster_namespace because Prometheus sets "namespace" to that of the operator's pod.
 var (
 	condition = prometheus.NewDesc("ringkv_kvcluster_condition",
 		"Status of each KVCluster condition: 1 is True, 0 is False and -1 is Unknown.", []string{"kvcluster_namespace", "kvcluster", "condition"}, nil)
@@ -34,7 +34,7 @@ func (c conditions) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c conditions) Collect(ch chan<- prometheus.Metric) {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second) // until the cache is filled
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second) // List blocks until the cache has synced
 	defer cancel()
 	var all v1alpha1.KVClusterList
 	if err := c.clusters.List(ctx, &all); err != nil {

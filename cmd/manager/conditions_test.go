@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// clusters is a cache of KVClusters.
+// fakeClusterCache is a client.Reader that lists a fixed set of KVClusters.
 type clusters []v1alpha1.KVCluster
 
 func (c clusters) Get(context.Context, client.ObjectKey, client.Object, ...client.GetOption) error {

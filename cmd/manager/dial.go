@@ -20,19 +20,18 @@ import (
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
-// idleFor is how long a connection to a node that nobody asks for is kept.
+// idleTimeout is how long an unused node client is kept.
 const idleFor = 5 * time.Minute
 
-// dialer keeps one client for each address of a node, so that heartbeats reuse their
-// connections. No connection serves two KVClusters: each knows the operator by a certificate
-// of its own.
+// dialer pools one client per node address so that heartbeats reuse connections. Connections are never shared between
+// KVClusters, because the operator has a separate certificate for each.
 type dialer struct {
 	mu      sync.Mutex
 	clients map[line]*pooled
 }
 
-// line tells apart what must not share connections: those without TLS end with the moment in
-// which a cluster allows none any more.
+// poolKey identifies the callers that may share a client. It includes the TLS mode, so that plaintext connections fall
+// out of use as soon as a cluster disallows them.
 type line struct {
 	owner         types.NamespacedName
 	address       string
@@ -47,7 +46,7 @@ type pooled struct {
 
 func newDialer() *dialer { return &dialer{clients: map[line]*pooled{}} }
 
-// dial returns the admin service of the node at a seat. It connects to nothing.
+// dial returns a client for the admin service of the node in a slot. It does not connect.
 func (d *dialer) dial(owner types.NamespacedName, peers *controller.Peers, seat coordinator.Seat) cluster.Admin {
 	switch {
 	case seat.PeerAddress == "":
@@ -74,7 +73,7 @@ func (d *dialer) dial(owner types.NamespacedName, peers *controller.Peers, seat 
 	return &checked{Client: c.Client, host: objects.PodHost(owner.Namespace, owner.Name, seat.Name)}
 }
 
-// run drops clients that are no longer asked for, until ctx ends.
+// run closes idle clients until ctx is canceled.
 func (d *dialer) run(ctx context.Context) error {
 	ticker := time.NewTicker(idleFor)
 	defer ticker.Stop()
@@ -89,7 +88,7 @@ func (d *dialer) run(ctx context.Context) error {
 	}
 }
 
-// drop closes the clients not used since then; all of them for the zero time.
+// closeIdle closes the clients not used since the given time, or all clients if it is zero.
 func (d *dialer) drop(since time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -101,9 +100,8 @@ func (d *dialer) drop(since time.Time) {
 	}
 }
 
-// checked believes a node only if it calls itself by the DNS name of the pod. An
-// address is that of a pod as the operator last heard: by now it may have been
-// given to a pod of the same name in another namespace.
+// verifyingClient accepts a node's status only if the node advertises the pod's DNS name. The pod IP may be stale and
+// may have been reassigned to a pod with the same name in another namespace.
 type checked struct {
 	*rpc.Client
 	host string
@@ -126,7 +124,7 @@ var (
 	errNoCertificate = errors.New("the operator has no certificate for this cluster")
 )
 
-// nobody is a seat to which there is no way.
+// unreachableNode is a cluster.Admin whose methods all fail with err.
 type nobody struct{ why error }
 
 func (n nobody) Status(context.Context) (*cluster.NodeStatus, error)          { return nil, n.why }

@@ -18,7 +18,7 @@ import (
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
-// node answers Status with the address that it was given, and nothing else.
+// fakeNode implements only Status, which reports the given address.
 type node struct {
 	nobody
 	address string
@@ -37,7 +37,7 @@ func serve(t *testing.T, n node) (address string) {
 
 var (
 	owner = types.NamespacedName{Namespace: "shop", Name: "demo"}
-	open  = &controller.Peers{Plain: true} // a cluster without TLS between its nodes
+	open  = &controller.Peers{Plain: true} // a cluster without peer TLS
 )
 
 func TestANodeIsBelievedOnlyUnderItsPodsName(t *testing.T) {
@@ -94,7 +94,7 @@ func TestConnectionsAreReusedAndDroppedWhenNobodyAsks(t *testing.T) {
 	require.Empty(t, d.clients)
 }
 
-// member is an identity in a cluster of the namespace shop.
+// newIdentity issues an identity for a cluster in namespace "shop".
 func member(t *testing.T, a *pki.Authority, role pki.Role, name string) *pki.Identity {
 	t.Helper()
 	ca, _, err := a.PEM()

@@ -1,5 +1,4 @@
-// Command manager is the ringkv operator: it brings KVClusters to what their
-// specs say, and runs their coordinators, which move the data.
+// Command manager is the ringkv operator. It reconciles KVClusters and runs their coordinators, which move the data.
 package main
 
 import (
@@ -34,8 +33,7 @@ import (
 	"github.com/ringkv/ringkv/internal/version"
 )
 
-// stopWithin is how long the manager waits for passes under way when it stops.
-// Cutting one short does no harm.
+// shutdownTimeout is how long the manager waits for reconcile passes in flight when it stops. Interrupting one is safe.
 const stopWithin = 15 * time.Second
 
 func main() {
@@ -73,9 +71,9 @@ func command() *cobra.Command {
 	return cmd
 }
 
-// run works until the process is told to stop.
+// run runs the operator until the process receives a termination signal.
 func run(config *rest.Config, f *flags) error {
-	// One pass makes few calls, but many clusters can be in motion at once.
+	// One pass makes few calls, but many clusters may be changing at once.
 	config.QPS, config.Burst = 50, 100
 	mgr, err := newManager(config, f)
 	if err != nil {
@@ -107,7 +105,7 @@ func run(config *rest.Config, f *flags) error {
 	return mgr.Start(ctrl.SetupSignalHandler())
 }
 
-// ownNamespace is where the operator's pod runs; empty outside of Kubernetes.
+// ownNamespace returns the namespace of the operator's pod, or "" outside Kubernetes.
 func ownNamespace() string {
 	b, err := os.ReadFile("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
 	if err != nil {
@@ -137,7 +135,7 @@ func newManager(config *rest.Config, f *flags) (manager.Manager, error) {
 		LeaderElection:          f.leaderElect,
 		LeaderElectionID:        "ringkv-operator.ringkv.dev",
 		LeaderElectionNamespace: f.leaderElectionNamespace,
-		// The process ends when the manager does, so another may take over at once.
+		// The process exits when the manager stops, so the lease can be released immediately.
 		LeaderElectionReleaseOnCancel: true,
 
 		Cache: cacheOptions(f.namespaces),
@@ -148,9 +146,8 @@ func newManager(config *rest.Config, f *flags) (manager.Manager, error) {
 	return mgr, nil
 }
 
-// cacheOptions keep the operator's own objects only, so that its memory does not
-// grow with whatever else the Kubernetes cluster runs. The fields that show who
-// set what are kept where server-side apply needs them.
+// cacheOptions restricts the cache to the operator's own objects, so that its memory use does not grow with other
+// workloads. Managed fields are kept only where server-side apply needs them.
 func cacheOptions(namespaces []string) cache.Options {
 	mine := labels.SelectorFromSet(labels.Set{objects.LabelName: objects.AppName})
 	applied := cache.ByObject{Label: mine}

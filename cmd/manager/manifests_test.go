@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// manifest reads a YAML file of this repository.
+// readManifest decodes a YAML file, given its path from the repository root.
 func manifest[T any](t *testing.T, path string) (out T) {
 	t.Helper()
 	raw, err := os.ReadFile(filepath.Join("../..", path))
@@ -54,7 +54,7 @@ func TestTheChartsReadmeHasEveryValue(t *testing.T) {
 	}
 }
 
-// schema is what matters here of a definition's schema.
+// schema is the subset of a CRD schema that these tests need.
 type schema struct {
 	Description string
 	Properties  map[string]schema

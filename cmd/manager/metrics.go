@@ -17,12 +17,12 @@ import (
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 )
 
-// reviewTimeout is for both questions about a request. Prometheus waits for 10 seconds.
+// reviewTimeout bounds the token review and the access review together. Prometheus times out after 10 seconds.
 const reviewTimeout = 8 * time.Second
 
-// forReaders gives the metrics to those whom Kubernetes lets get their path. controller-runtime
-// has such a filter, too. It brings the library of the API server: 20 modules, and 20 MB in the
-// image of everybody.
+// newAuthFilter returns a filter that serves metrics only to clients that Kubernetes RBAC allows to get the path.
+// controller-runtime's equivalent filter depends on the API server library, which adds 20 modules and 20 MB to the
+// image.
 func forReaders(config *rest.Config, client *http.Client) (metricsserver.Filter, error) {
 	who, err := authentication.NewForConfigAndClient(config, client)
 	if err != nil {
@@ -50,7 +50,7 @@ func forReaders(config *rest.Config, client *http.Client) (metricsserver.Filter,
 	}, nil
 }
 
-// review returns 200 for a request whose sender may have what it asks for.
+// authorize authenticates and authorizes a request. It returns the HTTP status, which is 200 if access is allowed.
 func review(ctx context.Context, who authentication.TokenReviewsGetter, may authorization.SubjectAccessReviewsGetter, r *http.Request) (status int, err error) {
 	kind, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if token = strings.TrimSpace(token); !strings.EqualFold(kind, "Bearer") || token == "" {

@@ -13,7 +13,7 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// kubernetes knows prometheus, who may get /metrics, and joe, who may not.
+// fakeAuthAPI serves token and access reviews for two users: prometheus, who may get /metrics, and joe, who may not.
 func kubernetes(w http.ResponseWriter, r *http.Request) {
 	var answer any
 	switch r.URL.Path {
@@ -28,13 +28,13 @@ func kubernetes(w http.ResponseWriter, r *http.Request) {
 		answer = review
 	case "/apis/authorization.k8s.io/v1/subjectaccessreviews":
 		var review authorizationv1.SubjectAccessReview
-		_ = json.NewDecoder(r.Body).Decode(&review) // then nobody is allowed
+		_ = json.NewDecoder(r.Body).Decode(&review) // on failure, access is denied
 		asked := review.Spec.NonResourceAttributes
 		review.Status.Allowed = review.Spec.User == "prometheus" && asked != nil && *asked == authorizationv1.NonResourceAttributes{Path: "/metrics", Verb: "get"}
 		answer = review
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(answer) // the client has gone
+	_ = json.NewEncoder(w).Encode(answer) // fails only if the client disconnected
 }
 
 func TestMetricsAreForWhoMayGetThem(t *testing.T) {

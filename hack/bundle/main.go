@@ -31,7 +31,7 @@ type chart struct {
 	Annotations                      map[string]string
 }
 
-// owned is a CRD, as listed in the chart's Artifact Hub annotation.
+// ownedCRD is a CRD, as listed in the chart's Artifact Hub annotation.
 type owned struct {
 	Kind        string `json:"kind"`
 	Version     string `json:"version"`
@@ -114,7 +114,7 @@ func write(dir, version, image string) error {
 	return os.WriteFile(filepath.Join(dir, "bundle.Dockerfile"), dockerfile(), 0o644)
 }
 
-// read returns a document of a file, counted from 0.
+// read decodes the YAML document with the given zero-based index from a file.
 func read[T any](name string, document int) (out T, err error) {
 	b, err := os.ReadFile(name)
 	if err != nil {

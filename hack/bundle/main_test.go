@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestTheBundleHasWhatTheManifestsHave: `make bundle` has the validators of the Operator Framework look at it.
+// TestBundleMatchesManifests checks the bundle's contents. `make bundle` also runs the Operator Framework's validators.
 func TestTheBundleHasWhatTheManifestsHave(t *testing.T) {
 	t.Chdir("../..")
 	dir := t.TempDir()

@@ -1,4 +1,4 @@
-// Command commands prints docs/use/commands.md, which is made from the table of commands.
+// Command commands generates docs/use/commands.md from the command table and prints it.
 package main
 
 import (
@@ -29,7 +29,7 @@ func main() {
 	}
 }
 
-// groups are the groups of COMMAND DOCS, in the order of the page.
+// groups lists the COMMAND DOCS groups in page order.
 var groups = []struct{ name, title string }{
 	{"string", "Strings"}, {"bitmap", "Bitmaps"}, {"hash", "Hashes"}, {"list", "Lists"}, {"set", "Sets"}, {"sorted-set", "Sorted sets"}, {"stream", "Streams"}, {"geo", "Geospatial"}, {"hyperloglog", "HyperLogLog"}, {"generic", "Keys"},
 	{"transactions", "Transactions"}, {"pubsub", "Pub/sub"}, {"connection", "Connection"}, {"server", "Server"}, {"scripting", "Scripts"}, {"cluster", "Cluster"},
@@ -68,10 +68,10 @@ func row(name string, s *command.Spec) []string {
 	return []string{full, s.Since, cell(s.Summary), cell(difference)}
 }
 
-// cell keeps a text from ending its cell.
+// escapeCell escapes text for a Markdown table cell.
 func cell(text string) string { return strings.ReplaceAll(text, "|", `\|`) }
 
-// writeMissing names the commands of a row that the table does not have.
+// writeUnsupported writes a row with those of m's commands that are not in the command table.
 func writeMissing(write func(...string), m struct{ commands, why string }) {
 	var names []string
 	for _, name := range strings.Fields(m.commands) {

@@ -1,13 +1,11 @@
-// Command mutate shows that the tests notice when a promise is broken. It breaks the
-// product in named ways, one at a time, and runs the tests that are there for it: a
-// mutant that lives is a test that is missing.
+// Command mutate runs mutation tests. Each mutant is a named source change that violates an invariant. The command
+// applies one mutant at a time and runs the tests that should detect it. A surviving mutant indicates a missing test.
 //
-//	go run ./hack/mutate                  # all of them
-//	go run ./hack/mutate -run lease       # those whose name matches
-//	go run ./hack/mutate -doc docs/inside/mutants.md    # try none, list them in that page
+//	go run ./hack/mutate                                # run all mutants
+//	go run ./hack/mutate -run lease                     # run those whose name matches
+//	go run ./hack/mutate -doc docs/inside/mutants.md    # only update the table in that page
 //
-// The source files stay as they are: the go command is told to take changed copies in
-// their place (its flag -overlay).
+// Source files are not modified: the changes are applied with the go command's -overlay flag.
 package main
 
 import (

@@ -7,25 +7,25 @@ import (
 	"strings"
 )
 
-// mutant is one way to break the product.
+// mutant is a source change that violates an invariant.
 type mutant struct {
 	name   string
-	breaks string // what is not kept any more
+	breaks string // the violated invariant
 	file   string
-	// in begins the declaration that is changed, such as "func (w *writer) sync(";
-	// from there to the first "\n}\n", old is there once. "" is the whole file.
+	// in is the start of the declaration to change, such as "func (w *writer) sync(". The text old must occur exactly
+	// once between it and the next "\n}\n". If in is empty, the whole file is searched.
 	in       string
 	old, new string
 	killers  []killer // tried in order until one fails
 }
 
-// killer is tests that are there to notice a mutant.
+// killer selects the tests that should detect a mutant.
 type killer struct {
-	dir   string // of the package, such as ./internal/kv/wal
-	tests string // for go test -run
+	dir   string // package directory, such as ./internal/kv/wal
+	tests string // pattern for go test -run
 }
 
-// place returns where the text to be replaced is in the file's content.
+// locate returns the byte range of the text to replace in content.
 func (m *mutant) place(content string) (from, to int, err error) {
 	part, start := content, 0
 	if m.in != "" {
@@ -46,7 +46,7 @@ func (m *mutant) place(content string) (from, to int, err error) {
 	return from, from + len(m.old), nil
 }
 
-// apply returns the changed content of the file, which is below root.
+// apply returns the mutated content of the file, whose path is relative to root.
 func (m *mutant) apply(root string) (string, error) {
 	b, err := os.ReadFile(filepath.Join(root, m.file))
 	if err != nil {

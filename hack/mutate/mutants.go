@@ -2,10 +2,10 @@ package main
 
 import "slices"
 
-// mutants are all of them, in the order of the table.
+// mutants lists all mutants in table order.
 var mutants = slices.Concat(logMutants, replicaMutants, splitMutants, typesMutants, doubtMutants, nodeMutants, clusterMutants, usersMutants, accessMutants, operatorMutants, togetherMutants, httpMutants, backupMutants, trackingMutants)
 
-// The packages whose tests notice most.
+// The test packages that detect most mutants.
 const (
 	walTests     = "./internal/kv/wal"
 	storeTests   = "./internal/kv/store"
@@ -14,5 +14,5 @@ const (
 	simTests     = "./test/sim"
 )
 
-// simulated are the seeds of the simulation that are always the same.
+// fixedSeedSimulation selects the simulation tests that use fixed seeds.
 var simulated = killer{simTests, "TestOldFailuresStayAway|TestALeaderThatWasStopped|TestASeedRepeats"}

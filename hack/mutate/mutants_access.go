@@ -1,6 +1,6 @@
 package main
 
-// accessMutants each take out one look at who a client is, or at what he may do.
+// accessMutants each remove one authentication or authorization check.
 var accessMutants = []mutant{
 	{
 		name: "serve an unauthenticated client", breaks: "no data is returned or changed before authentication",

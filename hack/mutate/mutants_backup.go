@@ -1,6 +1,6 @@
 package main
 
-// backupMutants break what backups rest on.
+// backupMutants violate the invariants of backups.
 var backupMutants = []mutant{
 	{
 		name:   "write during the backup pause",

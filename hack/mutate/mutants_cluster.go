@@ -2,7 +2,7 @@ package main
 
 const coordinatorTests = "./internal/kv/coordinator"
 
-// clusterMutants break the coordinator: what moves, and what may be removed.
+// clusterMutants break the coordinator's rules for moving and removing replicas.
 var clusterMutants = []mutant{
 	{
 		name: "treat an unreachable node as empty", breaks: "an unreachable node is unknown, never empty",

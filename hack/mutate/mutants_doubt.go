@@ -2,7 +2,7 @@ package main
 
 const certificateTests = "./internal/certificate"
 
-// doubtMutants break what a copy in doubt may do, or one whose build is too old.
+// recoveryMutants remove restrictions on a replica whose log tail is unverified or whose binary is too old.
 var doubtMutants = []mutant{
 	{
 		name: "ignore a truncated log", breaks: "a replica with a truncated log verifies it",

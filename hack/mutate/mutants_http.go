@@ -2,7 +2,7 @@ package main
 
 const rpcTests = "./internal/kv/rpc"
 
-// httpMutants each take out one look at who calls over HTTP or gRPC, or at what he may do.
+// httpMutants each remove one authentication or authorization check from the HTTP and gRPC APIs.
 var httpMutants = []mutant{
 	{
 		name: "keep the permissions from login time", breaks: "user changes apply to HTTP requests in progress",

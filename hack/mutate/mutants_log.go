@@ -1,6 +1,6 @@
 package main
 
-// logMutants break what is on the disk.
+// logMutants break on-disk storage.
 var logMutants = []mutant{
 	{
 		name: "skip the fsync", breaks: "an acknowledged write survives a power loss",

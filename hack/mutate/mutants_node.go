@@ -8,7 +8,7 @@ const (
 	operationTests = "./internal/kv/operations"
 )
 
-// nodeMutants break what is around the replicas of a node: routing, peers, commands.
+// nodeMutants break a node's routing, peer transport and command handling.
 var nodeMutants = []mutant{
 	{
 		name: "sync after an hour", breaks: "with sync: Interval, a power loss loses at most one second",

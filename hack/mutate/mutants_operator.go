@@ -6,7 +6,7 @@ const (
 	managerTests    = "./cmd/manager"
 )
 
-// operatorMutants each take out one look of the operator at certificates and passwords.
+// operatorMutants each remove one of the operator's checks on certificates and passwords.
 var operatorMutants = []mutant{
 	{
 		name: "sign with a new CA too early", breaks: "a new CA signs certificates only when all nodes trust it",

@@ -1,6 +1,6 @@
 package main
 
-// replicaMutants break the part of a Raft group that is not the library's.
+// replicaMutants break the replication logic outside the Raft library.
 var replicaMutants = []mutant{
 	{
 		name: "acknowledge before the commit", breaks: "a write is acknowledged only when a majority has it",

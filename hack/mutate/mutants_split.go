@@ -1,9 +1,9 @@
 package main
 
-// splitting are the tests in which partitions are split.
+// splitKillers selects the tests that split partitions.
 var splitting = []killer{{nodeTests, "TestAPartitionSplits"}, {simTests, "TestPartitionsSplit"}}
 
-// splitMutants break how partitions are split.
+// splitMutants break partition splits.
 var splitMutants = []mutant{
 	{
 		name: "execute in the parent after a split", breaks: "a command is executed in the partition that has its keys",

@@ -7,7 +7,7 @@ var (
 	stepTests   = killer{"./internal/kv/command", "TestSteps"}
 )
 
-// togetherMutants break transactions over several partitions.
+// txnMutants break cross-partition transactions.
 var togetherMutants = []mutant{
 	{
 		name: "commit an aborted transaction", breaks: "an aborted transaction takes effect in no partition",

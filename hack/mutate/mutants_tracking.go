@@ -1,6 +1,6 @@
 package main
 
-// trackingMutants break what lets clients keep values.
+// trackingMutants break invalidation for client-side caching.
 var trackingMutants = []mutant{
 	{
 		name: "invalidate only before the reply", breaks: "a reply that is already stale is followed by an invalidation",

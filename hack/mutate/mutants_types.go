@@ -7,7 +7,7 @@ const (
 	setTests      = "./internal/kv/types/sets"
 )
 
-// typesMutants break hashes, lists, sets and sorted sets, and the calls that wait for elements.
+// typesMutants break hashes, lists, sets, sorted sets and blocking commands.
 var typesMutants = []mutant{
 	{
 		name: "miscount a subtree", breaks: "every tree node has the correct count of the elements below it",

@@ -1,7 +1,7 @@
 package main
 
-// usersMutants break what keeps strangers out of a whole cluster, and old builds from what they
-// cannot read.
+// usersMutants break cluster-wide authentication, and the checks that protect older versions from formats they cannot
+// read.
 var usersMutants = []mutant{
 	{
 		name: "acknowledge a user change too early", breaks: "a user change is applied on all connected nodes before it is acknowledged",

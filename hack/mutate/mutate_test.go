@@ -13,9 +13,8 @@ import (
 
 const root = "../.."
 
-// TestEveryMutantFitsTheCodeAndCompiles keeps the mutants up to date with the code;
-// whether the tests notice them is for `make mutate`, which takes longer. All are
-// applied at once, as far as they do not change the same lines.
+// TestMutantsApplyAndCompile keeps the mutants in sync with the code. To save time, it compiles mutants together unless
+// they overlap. The slower `make mutate` checks that the tests detect them.
 func TestEveryMutantFitsTheCodeAndCompiles(t *testing.T) {
 	type edit struct {
 		from, to int
@@ -49,7 +48,7 @@ func TestEveryMutantFitsTheCodeAndCompiles(t *testing.T) {
 			b, err := os.ReadFile(filepath.Join(root, file))
 			require.NoError(t, err)
 			content := string(b)
-			slices.SortFunc(edits, func(a, b edit) int { return cmp.Compare(b.from, a.from) }) // the last one first
+			slices.SortFunc(edits, func(a, b edit) int { return cmp.Compare(b.from, a.from) }) // back to front, to keep offsets valid
 			for _, e := range edits {
 				content = content[:e.from] + e.text + content[e.to:]
 			}

@@ -7,11 +7,10 @@ import (
 	"path/filepath"
 )
 
-// overlay is a folder with changed copies of source files, for the go command's flag
-// -overlay.
+// overlay is a directory of modified source files for the go command's -overlay flag.
 type overlay struct {
 	dir      string
-	replaced map[string]string // by the full name of the original
+	replaced map[string]string // keyed by the original's absolute path
 }
 
 func newOverlay() (*overlay, error) {
@@ -22,7 +21,7 @@ func newOverlay() (*overlay, error) {
 	return &overlay{dir: dir, replaced: map[string]string{}}, nil
 }
 
-// replace puts content in place of a file.
+// replace overlays file with content.
 func (o *overlay) replace(file, content string) error {
 	original, err := filepath.Abs(file)
 	if err != nil {
@@ -43,4 +42,4 @@ func (o *overlay) flag() (string, error) {
 	return "-overlay=" + name, os.WriteFile(name, b, 0o644)
 }
 
-func (o *overlay) remove() { _ = os.RemoveAll(o.dir) } // the system empties its folder for such files
+func (o *overlay) remove() { _ = os.RemoveAll(o.dir) } // best effort: it is a temporary directory

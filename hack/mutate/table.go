@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// The marks in the page between which the table is.
+// The markers that delimit the table in the page.
 const (
 	tableBegins = "<!-- mutants: made by make generate -->\n"
 	tableEnds   = "<!-- end of mutants -->\n"
 )
 
-// table is the mutants in Markdown.
+// table renders the mutants as a Markdown table.
 func table(mutants []mutant) string {
 	var b strings.Builder
 	fmt.Fprintln(&b, "| Mutant | Violated invariant | Detected by |\n|---|---|---|")

@@ -10,11 +10,11 @@ import (
 	"strings"
 )
 
-// result is what became of a mutant.
+// result is the outcome of testing a mutant.
 type result struct {
 	*mutant
-	killer string // the test that noticed it; "" if none did
-	dir    string // of its package
+	killer string // the test that detected it; "" if it survived
+	dir    string // package directory of that test
 }
 
 func (r result) String() string {
@@ -24,10 +24,10 @@ func (r result) String() string {
 	return "killed by " + r.killer + " in " + r.dir
 }
 
-// testTimeout ends a test that a mutant makes wait for ever.
+// testTimeout stops a test that a mutant causes to hang.
 const testTimeout = "3m"
 
-// try runs the tests that should notice the mutant, until one does.
+// try runs the mutant's killers until one of them fails.
 func (m *mutant) try(ctx context.Context, root string) (result, error) {
 	r := result{mutant: m}
 	content, err := m.apply(root)
@@ -76,8 +76,8 @@ var (
 	started = regexp.MustCompile(`(?m)^=== RUN\s+(\S+)`)
 )
 
-// failing returns the test that failed, or that ran when the process died; "" if the
-// output says nothing of the kind, as when it does not compile.
+// failingTest returns the test that failed or was running when the process died. It returns "" if the output names
+// none, as after a compile error.
 func failing(out string) string {
 	if f := failure.FindStringSubmatch(out); f != nil {
 		test, _, _ := strings.Cut(f[1], "/")

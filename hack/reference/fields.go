@@ -78,7 +78,7 @@ func writeFields(out *strings.Builder, prefix string, s apiextensions.JSONSchema
 	}
 }
 
-// order returns the sorted property names, with nested objects last.
+// sortedProperties returns the sorted property names, with nested objects last.
 func order(s apiextensions.JSONSchemaProps) []string {
 	var names []string
 	for name := range s.Properties {

@@ -9,22 +9,22 @@ import (
 	"time"
 )
 
-// file is one that goes into an archive, a package or an image.
+// file is an entry in an archive, package or image.
 type file struct {
-	name    string // with a slash at its end it is a folder
+	name    string // a trailing slash marks a directory
 	mode    int64
 	owner   int
 	content []byte
-	target  string // of a link
+	target  string // symlink target
 }
 
-// fromDisk returns a file with what another one has.
+// fromDisk returns a file with the contents of path.
 func fromDisk(name string, mode int64, path string) (file, error) {
 	content, err := os.ReadFile(path)
 	return file{name: name, mode: mode, content: content}, err
 }
 
-// writeTar writes the same bytes for the same files, wherever and whenever it runs.
+// writeTar writes a reproducible tar archive.
 func writeTar(w io.Writer, made time.Time, files []file) error {
 	t := tar.NewWriter(w)
 	for _, f := range files {
@@ -51,7 +51,7 @@ func writeArchive(path string, made time.Time, files []file) error {
 	if err != nil {
 		return err
 	}
-	defer out.Close() // a second time does nothing
+	defer out.Close() // a second Close is harmless
 	z := gzip.NewWriter(out)
 	if err := writeTar(z, made, files); err != nil {
 		return err
@@ -62,7 +62,7 @@ func writeArchive(path string, made time.Time, files []file) error {
 	return out.Close()
 }
 
-// place puts files below a folder, with their modes whatever the umask is.
+// place writes files under root with their exact modes, regardless of the umask.
 func place(root string, files []file) error {
 	for _, f := range files {
 		path := filepath.Join(root, f.name)

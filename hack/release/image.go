@@ -28,14 +28,14 @@ const (
 	imageName = "ghcr.io/ringkv/ringkv"
 )
 
-// What the Dockerfile writes in quotes.
+// Patterns for quoted values in the Dockerfile.
 var (
 	quoted     = regexp.MustCompile(`"([^"]*)"`)
 	quotedPair = regexp.MustCompile(`([\w.]+)="([^"]*)"`)
 )
 
-// image writes the image for all processors as an OCI archive. It has what the Dockerfile puts
-// into it, without an engine.
+// image writes the multi-architecture image as an OCI archive. It reproduces the Dockerfile's result without a
+// container engine.
 func (r *release) image() error {
 	dockerfile, err := os.ReadFile(filepath.Join(r.source, "Dockerfile"))
 	if err != nil {
@@ -69,7 +69,7 @@ func (r *release) image() error {
 	if err != nil {
 		return err
 	}
-	// Engines that read the archive give the image these names.
+	// Container engines use these names when they load the archive.
 	if err := archive.AppendIndex(index, layout.WithAnnotations(map[string]string{
 		"org.opencontainers.image.ref.name": r.number(),
 		"io.containerd.image.name":          imageName + ":" + r.number(),
@@ -103,8 +103,8 @@ func (r *release) image() error {
 	return errors.Join(writeTar(out, r.made, files), out.Close())
 }
 
-// singleImage is how `docker load` finds an image for one processor where the engine keeps images in its
-// own store, which knows none for several.
+// singleImage describes a single-architecture image for `docker load`. Docker's classic image store does not support
+// multi-architecture images.
 type singleImage struct {
 	Config   string
 	RepoTags []string
@@ -125,7 +125,7 @@ func singleOf(image v1.Image, name string) (singleImage, error) {
 }
 
 func (r *release) imageFor(p platform, config v1.Config) (v1.Image, error) {
-	const user = 65532 // whose the folder for data is; see the Dockerfile
+	const user = 65532 // owner of the data directory; see the Dockerfile
 	files := []file{{name: "kvnode-data/", mode: 0o755, owner: user}}
 	for _, program := range []string{"manager", "kvnode", "kvctl"} {
 		f, err := fromDisk(program, 0o755, filepath.Join(r.programs[p], program))
@@ -158,7 +158,8 @@ func (r *release) imageFor(p platform, config v1.Config) (v1.Image, error) {
 	return mutate.Append(image, mutate.Addendum{Layer: layer, History: v1.History{Created: v1.Time{Time: r.made}, CreatedBy: "ringkv " + r.version}})
 }
 
-// configOf returns how the Dockerfile's image is started. It knows what that file needs.
+// configOf returns the image configuration of a Dockerfile. It supports only the instructions that the project's
+// Dockerfile uses.
 func configOf(dockerfile string) (v1.Config, error) {
 	config := v1.Config{Labels: map[string]string{}}
 	last := dockerfile[strings.LastIndex(dockerfile, "\nFROM ")+1:]
@@ -177,7 +178,7 @@ func configOf(dockerfile string) (v1.Config, error) {
 			for _, m := range quoted.FindAllStringSubmatch(rest, -1) {
 				config.Cmd = append(config.Cmd, m[1])
 			}
-		case "", "FROM", "COPY": // imageFor does these
+		case "", "FROM", "COPY": // handled by imageFor
 		default:
 			if !strings.HasPrefix(instruction, "#") {
 				return config, fmt.Errorf("teach hack/release what %s in the Dockerfile means", instruction)
@@ -190,8 +191,8 @@ func configOf(dockerfile string) (v1.Config, error) {
 	return config, nil
 }
 
-// push gives the image to a registry, for all processors, under the version that it has
-// and, unless that is a preview, as latest.
+// push uploads the multi-architecture image to a registry, tagged with its version and, unless it is a prerelease, as
+// latest.
 func push(archive, repository string) error {
 	if repository == "" {
 		return errors.New("say where the image goes: make push IMAGE=" + imageName)
@@ -228,7 +229,7 @@ func push(archive, repository string) error {
 	if err := remote.WriteIndex(target, index, login); err != nil {
 		return err
 	}
-	if !strings.Contains(version, "-") { // who names no version gets the newest that is ready
+	if !strings.Contains(version, "-") { // latest is the newest stable release
 		if err := remote.Tag(target.Context().Tag("latest"), index, login); err != nil {
 			return err
 		}
@@ -237,7 +238,7 @@ func push(archive, repository string) error {
 	return nil
 }
 
-// unpack reads an archive that image wrote.
+// unpack extracts an archive written by image.
 func unpack(archive, dir string) error {
 	in, err := os.Open(archive)
 	if err != nil {

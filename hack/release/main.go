@@ -1,9 +1,9 @@
-// Command release makes the files of a release from the last commit. It reaches nothing but what
-// `go build` does.
+// Command release builds the release artifacts from the last commit. Building needs no network access beyond that of
+// `go build`.
 //
-//	release make   -version v0.1.0 -out DIR   # programs, packages, image, chart, manifests, checksums
+//	release make   -version v0.1.0 -out DIR   # binaries, packages, image, chart, manifests, checksums
 //	release set    -version v0.2.0            # writes the next version into the source
-//	release push   -out DIR -image REPOSITORY # gives the image to a registry
+//	release push   -out DIR -image REPOSITORY # uploads the image to a registry
 package main
 
 import (
@@ -19,7 +19,7 @@ import (
 
 const usage = "usage: release make|set|push [flags]; --help after one of them lists its flags"
 
-// versionForm is a semantic version as tags have it.
+// versionForm matches a semantic version tag.
 var versionForm = regexp.MustCompile(`^v\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?$`)
 
 func main() {
@@ -79,7 +79,7 @@ func run(arguments []string) error {
 	return errors.New(usage)
 }
 
-// output runs a program in a folder and returns the text that it writes.
+// output runs a program in dir and returns its output.
 func output(dir, program string, arguments ...string) (string, error) {
 	cmd := exec.Command(program, arguments...)
 	cmd.Dir = dir

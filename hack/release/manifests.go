@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 )
 
-// manifests writes the chart, and what config/default is, in one file.
+// manifests writes the chart archive, and config/default rendered as a single file.
 func (r *release) manifests() error {
 	list, err := output(r.source, "git", "ls-files", "charts/ringkv")
 	if err != nil {
@@ -43,7 +43,7 @@ func (r *release) manifests() error {
 	return os.WriteFile(filepath.Join(r.out, "install.yaml"), text, 0o644)
 }
 
-// bundle writes what the Operator Lifecycle Manager installs the operator from.
+// bundle writes the Operator Lifecycle Manager bundle.
 func (r *release) bundle() error {
 	dir := filepath.Join(r.work, "bundle")
 	if _, err := output(r.source, "go", "run", "./hack/bundle", "-version", r.number(), dir); err != nil {

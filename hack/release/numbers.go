@@ -9,16 +9,16 @@ import (
 	"strings"
 )
 
-// number is a version without the v.
+// number matches a version without the leading v.
 const number = `(\d+\.\d+\.\d+(?:-[0-9A-Za-z.-]*[0-9A-Za-z])?)`
 
-// written is a place where the source says which version it is.
+// written is a location in the source that contains the version.
 type written struct {
 	file string
 	form *regexp.Regexp
 }
 
-// first is the one that the others follow.
+// first is the authoritative location of the version.
 var first = written{"internal/version/version.go", regexp.MustCompile(`const Number = "` + number + `"`)}
 
 var numbers = []written{
@@ -28,10 +28,10 @@ var numbers = []written{
 	{"config/default/kustomization.yaml", regexp.MustCompile(`newTag: "?` + number)},
 }
 
-// named is a version in any text: of our image, of a module, or of a file to download.
+// named matches the version in an image reference, module path or download URL.
 var named = regexp.MustCompile(`ringkv/ringkv(?::|@v|/cmd/\w+@v|/releases/download/v)` + number)
 
-// texts returns all places: the ones that must be there, and what pages and manifests name.
+// texts returns the required version locations, plus the documents and manifests that may mention a version.
 func texts(top string) ([]written, error) {
 	list, err := output(top, "git", "ls-files", "*.md", "*.yaml", "*.txt", "*.tpl")
 	if err != nil {
@@ -39,14 +39,14 @@ func texts(top string) ([]written, error) {
 	}
 	all := numbers
 	for name := range strings.FieldsSeq(list) {
-		if !strings.Contains(name, "testdata/") && name != "CHANGELOG.md" { // which names earlier ones
+		if !strings.Contains(name, "testdata/") && name != "CHANGELOG.md" { // the changelog mentions earlier versions
 			all = append(all, written{name, named})
 		}
 	}
 	return all, nil
 }
 
-// numberIn returns the version that the source has.
+// numberIn returns the version recorded in the source tree.
 func numberIn(top string) (string, error) {
 	text, err := os.ReadFile(filepath.Join(top, first.file))
 	if err != nil {
@@ -59,7 +59,7 @@ func numberIn(top string) (string, error) {
 	return string(found[1]), nil
 }
 
-// checkNumbers says where the source does not have the version that is wanted.
+// checkNumbers returns an error that lists each location whose version differs from want.
 func checkNumbers(top, want string) error {
 	all, err := texts(top)
 	if err != nil {
@@ -87,7 +87,7 @@ func checkNumbers(top, want string) error {
 	return errors.Join(wrong...)
 }
 
-// setNumber writes a version wherever the source has one.
+// setNumber sets the version at every location in the source tree.
 func setNumber(top, want string) error {
 	all, err := texts(top)
 	if err != nil {

@@ -8,14 +8,14 @@ import (
 	"strings"
 )
 
-// completions are the files by which shells complete kvctl's arguments, and where Debian has them.
+// completions lists kvctl's shell completion files and their paths in the Debian package.
 var completions = []struct{ shell, name, debian string }{
 	{"bash", "kvctl.bash", "usr/share/bash-completion/completions/kvctl"},
 	{"zsh", "_kvctl", "usr/share/zsh/vendor-completions/_kvctl"},
 	{"fish", "kvctl.fish", "usr/share/fish/vendor_completions.d/kvctl.fish"},
 }
 
-// pack makes an archive for each platform, and a Debian package for each Linux.
+// pack builds an archive for each platform, and a Debian package for each Linux architecture.
 func (r *release) pack() error {
 	if !r.makes(own) {
 		return fmt.Errorf("a release is made on a machine that it is for, and this is %s", own)
@@ -63,7 +63,7 @@ func (r *release) pack() error {
 	return nil
 }
 
-// plugin writes what krew, kubectl's plugin manager, wants to know of the archives.
+// plugin writes the manifest for krew, the kubectl plugin manager.
 func (r *release) plugin() error {
 	arguments := []string{r.number(), "https://github.com/ringkv/ringkv/releases/download/" + r.version}
 	for _, p := range r.platforms {
@@ -76,7 +76,7 @@ func (r *release) plugin() error {
 	return os.WriteFile(filepath.Join(r.out, "kv.yaml"), []byte(text+"\n"), 0o644)
 }
 
-// below returns the files in a folder.
+// below returns a copy of files with their names prefixed by a directory.
 func below(folder string, files []file) []file {
 	out := make([]file, len(files))
 	for i, f := range files {
@@ -86,7 +86,7 @@ func below(folder string, files []file) []file {
 	return out
 }
 
-// debianFiles are those of hack/release/deb, and where a package has them.
+// debianFiles maps the files in hack/release/deb to their paths in the package.
 var debianFiles = []struct {
 	source, name string
 	mode         int64
@@ -100,7 +100,7 @@ var debianFiles = []struct {
 	{"postrm", "DEBIAN/postrm", 0o755},
 }
 
-// debian makes a package with Debian's own program, which checks what it is given.
+// debian builds a package with dpkg-deb, which validates its input.
 func (r *release) debian(p platform, files []file) error {
 	for _, d := range debianFiles {
 		f, err := fromDisk(d.name, d.mode, filepath.Join(r.source, "hack", "release", "deb", d.source))

@@ -14,34 +14,34 @@ import (
 	"time"
 )
 
-// platform is what programs are made for.
+// platform is a target operating system and architecture.
 type platform struct{ system, processor string }
 
 func (p platform) String() string { return p.system + "_" + p.processor }
 
-// platforms are those of a whole release.
+// platforms lists the targets of a full release.
 var platforms = []platform{{"linux", "amd64"}, {"linux", "arm64"}, {"darwin", "amd64"}, {"darwin", "arm64"}}
 
 var own = platform{runtime.GOOS, runtime.GOARCH}
 
-// release is one that is being made.
+// release holds the state of a release build.
 type release struct {
-	version   string // as the tag has it: v0.1.0
-	top       string // the checkout
+	version   string // the tag, such as v0.1.0
+	top       string // repository root
 	out, key  string
 	platforms []platform
 	check     bool
 
-	work     string    // a folder that is deleted in the end
-	source   string    // a clone of the last commit in it
-	made     time.Time // when the commit was made: what all files say of their age
+	work     string    // temporary directory
+	source   string    // clone of the last commit, inside work
+	made     time.Time // commit time, used as the timestamp of all files
 	programs map[platform]string
 }
 
 func (r *release) number() string { return strings.TrimPrefix(r.version, "v") }
 
-// make does it all. The last commit is built in a clone, so that neither what was changed
-// since nor what lies around gets into the files, and two runs write the same ones.
+// make builds all artifacts. It works in a clone of the last commit, so that uncommitted and untracked files are
+// excluded and the output is reproducible.
 func (r *release) make() (err error) {
 	if r.work, err = os.MkdirTemp("", "ringkv-release-"); err != nil {
 		return err
@@ -81,8 +81,7 @@ func (r *release) make() (err error) {
 	return nil
 }
 
-// clone takes the last commit, and the tag where it has none yet: it is from the tag that
-// programs have their version.
+// clone clones the last commit and tags it if necessary, because the binaries derive their version from the tag.
 func (r *release) clone() error {
 	r.source = filepath.Join(r.work, "source")
 	commit, err := output(r.top, "git", "rev-parse", "HEAD")
@@ -110,7 +109,7 @@ func (r *release) clone() error {
 	return err
 }
 
-// build makes the programs of every platform and sees that they know their version.
+// build compiles the binaries for every platform and verifies their embedded version.
 func (r *release) build() error {
 	r.programs = map[platform]string{}
 	for _, p := range r.platforms {
@@ -126,7 +125,7 @@ func (r *release) build() error {
 		cmd := exec.Command("go", arguments...)
 		cmd.Dir, cmd.Stderr = r.source, os.Stderr
 		cmd.Env = append(os.Environ(), "GOOS="+p.system, "GOARCH="+p.processor, "CGO_ENABLED=0",
-			"GOFLAGS=", "GOWORK=off", "GOEXPERIMENT=", "GOAMD64=v1", "GOARM64=v8.0") // nothing of this machine's taste
+			"GOFLAGS=", "GOWORK=off", "GOEXPERIMENT=", "GOAMD64=v1", "GOARM64=v8.0") // ignore local settings
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return err
 		}
@@ -147,13 +146,13 @@ func (r *release) build() error {
 	return nil
 }
 
-// consistsOf writes a list of modules for every program, as CycloneDX.
+// consistsOf writes a CycloneDX bill of materials for every binary.
 func (r *release) consistsOf() error {
 	if r.check {
 		return nil
 	}
 	find := exec.Command(filepath.Join(r.top, "hack", "tool"), "cyclonedx-gomod")
-	find.Stderr = os.Stderr // it may have to build the tool, and says how long that takes
+	find.Stderr = os.Stderr // shows progress if the tool must be built
 	path, err := find.Output()
 	if err != nil {
 		return fmt.Errorf("%s: %w", find, err)
@@ -174,7 +173,7 @@ func (r *release) consistsOf() error {
 	return nil
 }
 
-// checksums come last, and are signed if there is a key.
+// checksums writes the checksum file, and signs it if a key is set. It must run last.
 func (r *release) checksums() error {
 	entries, err := os.ReadDir(r.out)
 	if err != nil {

@@ -26,7 +26,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// write makes files in a new folder.
+// write creates the files in a new directory and returns its path.
 func write(t *testing.T, files map[string]string) string {
 	t.Helper()
 	dir := t.TempDir()

@@ -1,5 +1,5 @@
-// Package certificate serves TLS with certificates from files that somebody replaces
-// while the process runs, as Kubernetes and cert-manager do.
+// Package certificate serves TLS with certificates that are reloaded when their files are replaced, for example by
+// Kubernetes or cert-manager.
 package certificate
 
 import (
@@ -11,11 +11,10 @@ import (
 	"time"
 )
 
-// Files are in PEM.
+// Files names the PEM files of a server.
 type Files struct {
 	Cert, Key string // required; Cert may hold intermediate certificates
-	// ClientCA, if given, has the authorities of which clients must show a
-	// certificate.
+	// ClientCA, if set, holds the CAs for client certificates, which are then required.
 	ClientCA string
 }
 
@@ -26,11 +25,11 @@ func (f Files) names() []string {
 	return []string{f.Cert, f.Key, f.ClientCA}
 }
 
-// Source is what the files hold.
+// Source provides the certificate currently stored in a set of Files.
 type Source struct{ config *Watched[*tls.Config] }
 
-// Open reads the files. What cannot be used is an error now; later it is logged, and
-// the certificate that was there before stays in use.
+// Open loads the files and fails if they are invalid. If they become invalid later, the error is logged and the
+// previous certificate stays in use.
 func Open(f Files, logger *slog.Logger) (*Source, error) {
 	config, err := Watch(f.names(), func(contents [][]byte) (*tls.Config, error) {
 		var content PEM
@@ -45,8 +44,7 @@ func Open(f Files, logger *slog.Logger) (*Source, error) {
 	return &Source{config}, nil
 }
 
-// Config returns a configuration of servers, under which every connection gets the
-// certificate that is there when it begins.
+// Config returns a server configuration that uses the current certificate for each new connection.
 func (s *Source) Config() *tls.Config {
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS12,
@@ -54,17 +52,16 @@ func (s *Source) Config() *tls.Config {
 	}
 }
 
-// Expires returns when the certificate ends that is served now.
+// Expires returns the expiry time of the current certificate.
 func (s *Source) Expires() time.Time { return s.config.Current().Certificates[0].Leaf.NotAfter }
 
-// PEM is what Files hold; ClientCA is nil if clients need no certificate.
+// PEM holds the contents of Files. ClientCA is nil if clients need no certificate.
 type PEM struct{ Cert, Key, ClientCA []byte }
 
-// parts are in the order of Files.names.
+// parts returns the fields in the order of Files.names.
 func (p *PEM) parts() []*[]byte { return []*[]byte{&p.Cert, &p.Key, &p.ClientCA} }
 
-// Config returns what a server serves a connection with. What cannot be used is an
-// error.
+// Config parses p into a server configuration.
 func (p PEM) Config() (*tls.Config, error) {
 	certificate, err := tls.X509KeyPair(p.Cert, p.Key)
 	if err != nil {

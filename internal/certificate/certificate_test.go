@@ -16,7 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/certificate/certtest"
 )
 
-// serve answers every connection that shakes hands with one byte.
+// serve starts a TLS server that writes one byte to each connection.
 func serve(t *testing.T, source *certificate.Source) (address string) {
 	l, err := tls.Listen("tcp", "127.0.0.1:0", source.Config())
 	require.NoError(t, err)
@@ -28,7 +28,7 @@ func serve(t *testing.T, source *certificate.Source) (address string) {
 			if err != nil {
 				return
 			}
-			_, _ = conn.Write([]byte{1}) // the client looks whether it came
+			_, _ = conn.Write([]byte{1}) // the client checks that it arrives
 			_ = conn.Close()
 		}
 	}()
@@ -39,7 +39,7 @@ func serve(t *testing.T, source *certificate.Source) (address string) {
 	return l.Addr().String()
 }
 
-// served returns the name in the certificate that a server shows.
+// servedCommonName returns the common name of the server's certificate.
 func served(address string, config *tls.Config) (name string, err error) {
 	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: 30 * time.Second}, "tcp", address, config)
 	if err != nil {
@@ -79,7 +79,7 @@ func TestANewCertificateIsServedWithoutARestart(t *testing.T) {
 	good, err := os.ReadFile(files.Key)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(files.Key, old, 0o600))
-	requireServed("first") // until the key is that of the certificate
+	requireServed("first") // the key does not match the new certificate yet
 	requireServed("first")
 	require.Equal(t, 1, bytes.Count(log.Bytes(), []byte("keeping the old one")), "%s", &log)
 	require.NoError(t, os.WriteFile(files.Key, good, 0o600))
@@ -123,7 +123,7 @@ func TestFilesThatCannotBeUsedAreNamed(t *testing.T) {
 	require.NoError(t, err)
 	for name, change := range map[string]func(*certificate.Files){
 		"none.crt": func(f *certificate.Files) { f.Cert = dir + "/none.crt" },
-		"tls.key":  func(f *certificate.Files) { f.Cert = f.ClientCA }, // not of this key
+		"tls.key":  func(f *certificate.Files) { f.Cert = f.ClientCA }, // does not match the key
 		dir:        func(f *certificate.Files) { f.Key = dir },
 		"ca.crt":   func(f *certificate.Files) { require.NoError(t, os.WriteFile(f.ClientCA, []byte("none"), 0o600)) },
 	} {

@@ -14,26 +14,26 @@ import (
 // maxFiles is how many files can be watched together.
 const maxFiles = 3
 
-// Watched is what files hold that somebody replaces while the process runs.
+// Watched is a value parsed from files and reloaded when they change.
 type Watched[T any] struct {
 	names  []string
 	parse  func(contents [][]byte) (T, error)
 	logger *slog.Logger
 
 	mu      sync.Mutex
-	value   T           // of what was last read with success; guarded by mu
-	read    fingerprint // of what value is made from; guarded by mu
-	refused fingerprint // of what was reported as unusable; guarded by mu
+	value   T           // last value loaded successfully; guarded by mu
+	read    fingerprint // of the files that value came from; guarded by mu
+	refused fingerprint // of the files last logged as invalid; guarded by mu
 }
 
-// fingerprint tells two states of the files apart.
+// fingerprint identifies a version of the files.
 type fingerprint [maxFiles]struct {
 	modified time.Time
 	size     int64
 }
 
-// Watch reads up to three files, of which the first is the certificate. What cannot be used
-// is an error now; later it is logged, and what was there before stays in use.
+// Watch loads up to three files, the first of which is the certificate, and fails if they are invalid. If they become
+// invalid later, the error is logged and the previous value stays in use.
 func Watch[T any](names []string, parse func(contents [][]byte) (T, error), logger *slog.Logger) (*Watched[T], error) {
 	w := &Watched[T]{names: names, parse: parse, logger: logger}
 	state, err := w.look()
@@ -47,7 +47,7 @@ func Watch[T any](names []string, parse func(contents [][]byte) (T, error), logg
 	return w, nil
 }
 
-// Current returns what the newest files hold that can be used.
+// Current returns the value of the newest valid version of the files.
 func (w *Watched[T]) Current() T {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -64,15 +64,14 @@ func (w *Watched[T]) Current() T {
 		w.logger.Info("loaded a new certificate", "file", w.names[0])
 		w.value, w.read = value, state
 	case state != w.refused:
-		// Perhaps the files are being replaced one after the other: the next call looks
-		// again.
+		// The files may be being replaced one at a time. The next call tries again.
 		w.logger.Warn("cannot use the new certificate, keeping the old one", "error", err)
 		w.refused = state
 	}
 	return w.value
 }
 
-// look returns the state of the files; of missing ones it is zero.
+// stat returns the fingerprint of the files. Entries for missing files are zero.
 func (w *Watched[T]) look() (state fingerprint, err error) {
 	for i, name := range w.names {
 		info, e := os.Stat(name)

@@ -10,15 +10,15 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-// Login is how many clients of a node are connected as a user. OldHosts are from where some of them came with a password
-// that is not the newest.
+// Login is the number of a node's clients that are logged in as one user. OldHosts are the hosts of those that used a
+// previous password.
 type Login struct {
 	User     string   `json:"user"`
 	Clients  int      `json:"clients"`
 	OldHosts []string `json:"oldHosts,omitempty"`
 }
 
-// program is how people call kvctl for this cluster.
+// commandPrefix returns the command line with which users invoke kvctl for this cluster.
 func (c *Console) program() string {
 	if c.options.Object != "" {
 		return "kubectl kv -n " + c.options.Namespace + " "
@@ -26,7 +26,7 @@ func (c *Console) program() string {
 	return "kvctl "
 }
 
-// users serves who may use the cluster, without passwords, and who is connected.
+// users serves the user list, without passwords, and the current logins.
 func (c *Console) users(w http.ResponseWriter, r *http.Request) {
 	status, err := c.options.Node.UsersStatus(r.Context())
 	if err != nil {
@@ -47,10 +47,10 @@ func (c *Console) users(w http.ResponseWriter, r *http.Request) {
 	}{status, logins, silent, c.program(), c.options.May(r.Context(), "acl", "setuser")})
 }
 
-// placeWithin is how long the place of backups may take to answer.
+// backupListTimeout bounds a request to the backup location.
 const placeWithin = 10 * time.Second
 
-// backups serves which backups there are, and up to when the cluster can be restored.
+// backups serves the list of backups and the latest restorable time.
 func (c *Console) backups(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), placeWithin)
 	defer cancel()
@@ -65,7 +65,7 @@ func (c *Console) backups(w http.ResponseWriter, r *http.Request) {
 	}
 	send(w, struct {
 		*cluster.BackupsStatus
-		Newest    string `json:"newest,omitempty"` // that can be restored
+		Newest    string `json:"newest,omitempty"` // newest restorable backup
 		MayMake   bool   `json:"mayMake"`
 		Program   string `json:"program"`
 		Namespace string `json:"namespace,omitempty"`

@@ -20,57 +20,57 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Node is what the console needs of the node that it runs in.
+// Node is the console's view of the local node.
 type Node interface {
 	ID() cluster.NodeID
 	Status(ctx context.Context) (*cluster.NodeStatus, error)
-	// Ready tells whether the node can serve, and if not, why.
+	// Ready reports whether the node can serve requests, and if not, why.
 	Ready() (ok bool, reason string)
-	// Cluster returns the newest map, nil before there is one. It must not be changed.
+	// Cluster returns the latest cluster map, or nil if there is none yet. The caller must not modify it.
 	Cluster() (m *cluster.Map, keeper cluster.NodeID)
 	HotKeys(ctx context.Context) ([]cluster.HotKey, error)
 	SlotHeat() cluster.SlotHeat
 	UsersStatus(ctx context.Context) (*cluster.UsersStatus, error)
 }
 
-// Peer is another node of the cluster, which answers what its Console.Report returns.
+// Peer is a client for another node's Console.Report.
 type Peer interface {
 	Report(ctx context.Context, query url.Values, into any) error
 	Close()
 }
 
-// Options make a Console.
+// Options configures a Console.
 type Options struct {
 	Node Node
-	// Dial returns another node. It does not connect yet.
+	// Dial returns a client for another node. It does not connect yet.
 	Dial func(clusterID string, m *cluster.Member) Peer
-	// Metrics are those of the node's clients, and Kind says what a command or call of them does: "read", "write" or
+	// Metrics gathers the node's client request metrics. Kind classifies a command or API call as "read", "write" or
 	// anything else.
 	Metrics prometheus.Gatherer
 	Kind    func(command string) string
-	// Slow returns the commands that took long, newest first.
+	// Slow returns the slow log, newest first.
 	Slow func() []SlowCommand
-	// Logins returns who is connected to the node.
+	// Logins returns the node's client connections by user.
 	Logins func() []Login
 	Copied func() Copied
-	// Backups returns those of the cluster.
+	// Backups returns the cluster's backup status.
 	Backups func(ctx context.Context) (*cluster.BackupsStatus, error)
-	// Namespace and Object are where kubectl finds the KVCluster, as target.Observation has them.
+	// Namespace and Object identify the KVCluster for kubectl, as in target.Observation.
 	Namespace, Object string
-	// RESPPort is where Redis clients reach the node.
+	// RESPPort is the node's port for Redis clients.
 	RESPPort int
 
-	// Session says who somebody is, logs in and out. Guard lets through, as who they are, those who may run a Redis
-	// command, or who are anybody if none is named.
+	// Session handles login, logout and queries for the current user. Authorize wraps next to admit only users who may
+	// run the given Redis command, or any authenticated user if no command is given.
 	Session http.Handler
 	Guard   func(next http.Handler, command ...string) http.Handler
-	// May tells of a request that Guard let through whether its sender may run another command.
+	// Allowed reports whether the user of a request admitted by Authorize may run another command.
 	May func(ctx context.Context, command ...string) bool
 	// API is the node's HTTP API.
 	API http.Handler
 }
 
-// Console serves the pages and what they ask for.
+// Console serves the console's pages and their API.
 type Console struct {
 	options Options
 	history *history
@@ -78,22 +78,22 @@ type Console struct {
 	look    *lookout
 	routes  *http.ServeMux
 	api     http.Handler
-	ended   chan struct{} // closed when Run ends, so that nobody who watches holds up the node's end
+	ended   chan struct{} // closed when Run returns, so that watches do not delay shutdown
 }
 
 //go:embed static
 var embedded embed.FS
 
-// Path is where everything is but the page itself, which is at /.
+// Path is the URL prefix of everything except the main page, which is at /.
 const Path = "/console/"
 
-// New returns a Console that remembers what happened while Run runs.
+// New returns a Console. It records history only while Run is running.
 func New(o Options) *Console {
 	c := &Console{options: o, history: &history{metrics: o.Metrics, kind: o.Kind}, warmth: &heatLog{count: o.Node.SlotHeat}, routes: http.NewServeMux(), ended: make(chan struct{})}
 	c.look = newLookout(c)
 	static, err := fs.Sub(embedded, "static")
 	if err != nil {
-		panic(err) // the folder is embedded
+		panic(err) // the directory is embedded
 	}
 	files := http.FileServerFS(static)
 	c.routes.Handle(Path, http.StripPrefix(Path, files))
@@ -103,14 +103,14 @@ func New(o Options) *Console {
 	for _, part := range []struct {
 		name  string
 		serve http.HandlerFunc
-		right []string // to the Redis command that tells the same
+		right []string // the Redis command that exposes the same data
 	}{
 		{"watch", c.watch, []string{"info"}},
 		{"size", c.size, []string{"info"}},
 		{"plan", c.plan, []string{"info"}},
 		{"commands", c.commands, []string{"info"}},
 		{"heat", c.heat, []string{"info"}},
-		{"hot-keys", c.hotKeys, []string{"slowlog", "get"}}, // names keys, whosever they are
+		{"hot-keys", c.hotKeys, []string{"slowlog", "get"}}, // exposes the key names of all users
 		{"slow", c.slow, []string{"slowlog", "get"}},
 		{"users", c.users, []string{"acl", "list"}},
 		{"backups", c.backups, []string{"lastsave"}},
@@ -120,18 +120,18 @@ func New(o Options) *Console {
 	return c
 }
 
-// Run keeps the history until ctx ends. It is called once.
+// Run records history until ctx is canceled. It must be called only once.
 func (c *Console) Run(ctx context.Context) {
 	defer close(c.ended)
 	go atEach(ctx, heatTime, c.warmth.sample)
 	atEach(ctx, slotTime, c.history.sample)
 }
 
-// policy allows what the node itself serves, and no code or style within a page.
+// contentSecurityPolicy allows only resources served by the node, and no inline scripts or styles.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
 
-// Handler serves the console to browsers, and everything else with next.
+// Handler serves the console to browsers and passes all other requests to next.
 func (c *Console) Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		reads := r.Method == http.MethodGet || r.Method == http.MethodHead
@@ -146,24 +146,24 @@ func (c *Console) Handler(next http.Handler) http.Handler {
 		h.Set("Referrer-Policy", "no-referrer")
 		h.Set("Cross-Origin-Opener-Policy", "same-origin")
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
-		h.Set("Cache-Control", "no-cache") // another version of the node has other pages
+		h.Set("Cache-Control", "no-cache") // the pages change with the node's version
 		if strings.HasPrefix(r.URL.Path, Path+"api/v1/") {
-			c.api.ServeHTTP(w, r) // the mux would clean paths, but a key may hold //
+			c.api.ServeHTTP(w, r) // bypass the mux, which would clean "//" out of keys
 			return
 		}
 		c.routes.ServeHTTP(w, r)
 	})
 }
 
-// send answers with JSON.
+// writeJSON writes body as a JSON response.
 func send(w http.ResponseWriter, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
-	_ = json.NewEncoder(w).Encode(body) // the browser has gone
+	_ = json.NewEncoder(w).Encode(body) // fails only if the client disconnected
 }
 
-// watch sends the state of the cluster every second, as server-sent events. The first has the whole history, the
-// others what is new of it and of the partitions.
+// watch streams the cluster's state as one server-sent event per second. The first event has the full history; later
+// ones have only new history and changed partitions.
 func (c *Console) watch(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
@@ -171,7 +171,7 @@ func (c *Console) watch(w http.ResponseWriter, r *http.Request) {
 	since, partitions := int64(0), []Partition(nil)
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
-	// A watch ends after a while and the browser begins another one, which asks for the rights again.
+	// End the stream periodically, so that the browser reconnects and its permissions are checked again.
 	end := time.After(watchTime)
 	for {
 		overview := c.look.overview(r.Context(), since)
@@ -181,7 +181,7 @@ func (c *Console) watch(w http.ResponseWriter, r *http.Request) {
 		partitions = overview.without(partitions)
 		b, err := json.Marshal(overview)
 		if err != nil {
-			return // nothing in it can fail
+			return // an Overview always encodes
 		}
 		if _, err := w.Write(append(append([]byte("data: "), b...), "\n\n"...)); err != nil || control.Flush() != nil {
 			return

@@ -20,7 +20,7 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/forecast"
 )
 
-// host is a node that leads the only partition of a cluster, whose other members are given.
+// fakeNode is the local node, "a". It leads the only partition of the cluster in m.
 type host struct {
 	m     *cluster.Map
 	ready error
@@ -51,7 +51,7 @@ func (h *host) UsersStatus(context.Context) (*cluster.UsersStatus, error) {
 	return &cluster.UsersStatus{Mode: cluster.AccessRequired, Users: []cluster.UserStatus{{Name: "default", Enabled: true, Passwords: 1, Rules: "~* +@all"}}}, nil
 }
 
-// status is that of a node with a copy of the only partition, which a leads.
+// nodeStatus returns the status of a node with a replica of the only partition, which node "a" leads.
 func status(id cluster.NodeID, replica uint64, members ...cluster.NodeID) *cluster.NodeStatus {
 	r := cluster.ReplicaStatus{Partition: 0, ID: replica, State: cluster.ReplicaRunning, Role: cluster.RoleFollower, Term: 1, Keys: 7, Config: cluster.Config{Index: 1}}
 	for i, m := range members {
@@ -64,7 +64,7 @@ func status(id cluster.NodeID, replica uint64, members ...cluster.NodeID) *clust
 	return &cluster.NodeStatus{Node: id, Name: "n-" + string(id), ClusterID: "c", Revision: 1, Version: "v1", UsersRevision: 1, Replicas: []cluster.ReplicaStatus{r}}
 }
 
-// neighbour is another node. It answers unless it is down.
+// fakePeer is a remote node. It responds unless down is set.
 type neighbour struct{ down error }
 
 func (n *neighbour) Close() {}
@@ -129,17 +129,17 @@ func TestNothingIsFetchedFromElsewhere(t *testing.T) {
 			return err
 		}
 		b, err := embedded.ReadFile(name)
-		text := strings.ReplaceAll(string(b), "http://www.w3.org/", "") // names of XML
+		text := strings.ReplaceAll(string(b), "http://www.w3.org/", "") // XML namespaces
 		require.NotRegexp(t, `(?i)https?://[a-z]|innerHTML|document\.write`, text, name)
 		return err
 	}))
 }
 
-// overview returns the first event of a watch.
+// firstOverview returns the first event of a watch.
 func overview(t *testing.T, h http.Handler) (o Overview) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
-	cancel() // the first look does not depend on who watches
+	cancel() // the first event is sent even if the request is canceled
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/console/api/watch", nil))
 	data, ok := strings.CutPrefix(w.Body.String(), "data: ")
@@ -241,7 +241,7 @@ func TestHowLongDataTakesFollowsFromWhatWasCopied(t *testing.T) {
 	seconds, plusData := c.howLong(t.Context(), o, f)
 	require.InDelta(t, 2, seconds, 1e-9)
 	require.True(t, plusData)
-	copied = Copied{Bytes: 1 << 30, Seconds: 10} // and four at a time
+	copied = Copied{Bytes: 1 << 30, Seconds: 10} // per move; four run concurrently
 	seconds, plusData = c.howLong(t.Context(), o, f)
 	require.InDelta(t, 25, seconds, 1e-9)
 	require.False(t, plusData)

@@ -14,22 +14,22 @@ import (
 )
 
 const (
-	// heatTime is how long a column of the heat map is.
+	// heatInterval is the duration of one column of the heat map.
 	heatTime = 10 * time.Second
-	// heatKept is how many a node remembers: a quarter of an hour.
+	// maxHeatColumns is the number of columns that a node keeps: 15 minutes' worth.
 	heatKept = int(15 * time.Minute / heatTime)
-	// mostHot is how many hot keys are shown.
+	// maxHotKeys is the number of hot keys shown.
 	mostHot = 50
 )
 
-// HeatColumn is how often a node's clients used keys in a few seconds, by where they lie: see cluster.SlotHeat.
+// HeatColumn counts the key accesses of a node's clients during one interval, by range of hash slots.
 type HeatColumn struct {
-	At     int64    `json:"at"` // when it began, in Unix seconds
+	At     int64    `json:"at"` // start, in Unix seconds
 	Reads  []uint64 `json:"reads"`
 	Writes []uint64 `json:"writes"`
 }
 
-// heatLog is the last quarter of an hour of one node.
+// heatLog holds one node's heat map for the last 15 minutes.
 type heatLog struct {
 	count func() cluster.SlotHeat
 
@@ -38,7 +38,7 @@ type heatLog struct {
 	before  *cluster.SlotHeat // guarded by mu
 }
 
-// sample adds the column that has just ended. The first sample only says from where to count.
+// sample appends the column that has just ended. The first call only sets the baseline.
 func (h *heatLog) sample(now time.Time) {
 	counted := h.count()
 	h.mu.Lock()
@@ -60,7 +60,7 @@ func difference(now, before *[cluster.HeatRanges]uint64) []uint64 {
 	return out
 }
 
-// after returns the columns that began after a time.
+// after returns the columns that started after the given Unix time.
 func (h *heatLog) after(at int64) []HeatColumn {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -71,7 +71,7 @@ func (h *heatLog) after(at int64) []HeatColumn {
 	return slices.Clone(h.columns[i:])
 }
 
-// lead says who leads a partition, and where it lies.
+// partitionLeader describes a partition's slot range and leader.
 type lead struct {
 	ID        int    `json:"id"`
 	FirstSlot int    `json:"firstSlot"`
@@ -79,7 +79,7 @@ type lead struct {
 	Leader    string `json:"leader,omitempty"`
 }
 
-// heat serves where clients used keys after ?since=, and which partitions lie there now.
+// heat serves the heat map after ?since=, with the current partitions.
 func (c *Console) heat(w http.ResponseWriter, r *http.Request) {
 	after, err := strconv.ParseInt(r.URL.Query().Get("since"), 10, 64)
 	if err != nil {
@@ -101,7 +101,7 @@ func (c *Console) heat(w http.ResponseWriter, r *http.Request) {
 	}
 	all := []HeatColumn{}
 	for at, column := range columns {
-		// The newest may not have come from all nodes yet: it is told when it surely has.
+		// Withhold the newest column until all nodes have had time to record it.
 		if time.Since(time.Unix(at, 0)) > heatTime+lookEvery {
 			all = append(all, column)
 		}
@@ -124,7 +124,7 @@ func addTo(sum, more []uint64) {
 	}
 }
 
-// hotKeys serves the keys that clients of all nodes use most.
+// hotKeys serves the most frequently accessed keys across all nodes.
 func (c *Console) hotKeys(w http.ResponseWriter, r *http.Request) {
 	reports, silent := c.look.answers(r.Context(), url.Values{"part": {partHotKeys}})
 	var answers [][]cluster.HotKey
@@ -135,8 +135,8 @@ func (c *Console) hotKeys(w http.ResponseWriter, r *http.Request) {
 	send(w, map[string]any{"keys": keys[:min(len(keys), mostHot)], "silent": silent})
 }
 
-// atEach calls f at each end of a slot of time until ctx ends. Slots begin at whole multiples of their length, so that those
-// of all nodes can be added up.
+// runAligned calls f immediately and then at every multiple of length until ctx is canceled. The alignment allows
+// samples from different nodes to be summed.
 func atEach(ctx context.Context, length time.Duration, f func(now time.Time)) {
 	f(time.Now())
 	for {

@@ -10,24 +10,24 @@ import (
 )
 
 const (
-	// slotTime is how long a slot of the history is. Slots begin at whole multiples of it, so that
-	// those of all nodes can be added up.
+	// slotDuration is the length of one history slot. Slots start at multiples of it, so that the slots of different
+	// nodes can be summed.
 	slotTime = 5 * time.Second
-	// kept is how many slots a node remembers: a quarter of an hour.
+	// maxSlots is the number of slots that a node keeps: 15 minutes' worth.
 	kept = int(15 * time.Minute / slotTime)
 )
 
-// Slot is what a node did for clients in a few seconds.
+// Slot summarizes the client requests that a node served during one interval.
 type Slot struct {
-	At     int64  `json:"at"` // when it began, in Unix seconds
+	At     int64  `json:"at"` // start, in Unix seconds
 	Reads  uint64 `json:"reads,omitempty"`
 	Writes uint64 `json:"writes,omitempty"`
 	Failed uint64 `json:"failed,omitempty"`
 	Times  Times  `json:"times,omitempty"`
 }
 
-// Times count commands by how long they took: the i-th those of less than 2^i microseconds that
-// were not counted before.
+// Histogram counts commands by latency. Bucket i counts those that took less than 2^i microseconds and are not in a
+// lower bucket.
 type Times []uint64
 
 func (t *Times) add(bucket int, n uint64) {
@@ -45,7 +45,7 @@ func (t *Times) addAll(other Times) {
 	}
 }
 
-// quantile returns in milliseconds what a fraction q of the commands stayed below; 0 if there were none.
+// quantile returns an upper bound for the q-quantile in milliseconds, or 0 if the histogram is empty.
 func (t Times) quantile(q float64) float64 {
 	total := uint64(0)
 	for _, n := range t {
@@ -60,7 +60,7 @@ func (t Times) quantile(q float64) float64 {
 	return 0
 }
 
-// CommandTimes is what a node counted of one command, or call of HTTP and gRPC clients, since it was started.
+// CommandTimes holds a node's counters since startup for one Redis command or one HTTP or gRPC call.
 type CommandTimes struct {
 	Name   string `json:"name"`
 	Calls  uint64 `json:"calls"`
@@ -68,7 +68,7 @@ type CommandTimes struct {
 	Times  Times  `json:"times,omitempty"`
 }
 
-// history is the last quarter of an hour of one node.
+// history holds one node's request statistics for the last 15 minutes.
 type history struct {
 	metrics prometheus.Gatherer
 	kind    func(command string) string
@@ -78,7 +78,7 @@ type history struct {
 	before map[string]CommandTimes // guarded by mu
 }
 
-// sample adds the slot that has just ended. The first sample only says from where to count.
+// sample appends the slot that has just ended. The first call only sets the baseline.
 func (h *history) sample(now time.Time) {
 	commands := h.commands()
 	h.mu.Lock()
@@ -97,7 +97,7 @@ func (h *history) sample(now time.Time) {
 		case "write":
 			slot.Writes += n
 		default:
-			continue // those that wait for others or look at the server say nothing about the store
+			continue // blocking and administrative commands do not reflect the store's latency
 		}
 		slot.Failed += c.Failed - min(was.Failed, c.Failed)
 		for i, n := range c.Times {
@@ -116,7 +116,7 @@ func (h *history) sample(now time.Time) {
 	h.before = next
 }
 
-// since returns the slots that began after a time.
+// since returns the slots that started after the given Unix time.
 func (h *history) since(at int64) []Slot {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -128,7 +128,7 @@ func (h *history) since(at int64) []Slot {
 	return nil
 }
 
-// commands reads what the node counted. Metrics that cannot be read have no history.
+// commands returns the node's per-command counters, or nil if the metrics cannot be gathered.
 func (h *history) commands() []CommandTimes {
 	families, err := h.metrics.Gather()
 	if err != nil {
@@ -151,7 +151,7 @@ func (h *history) commands() []CommandTimes {
 			}
 		case "ringkv_api_call_errors_total":
 			for _, m := range f.GetMetric() {
-				if code := labelOf(m, "code"); code != "not_found" && code != "failed_precondition" { // answers to a question
+				if code := labelOf(m, "code"); code != "not_found" && code != "failed_precondition" { // normal results
 					failed[callOf(m)] += uint64(m.GetCounter().GetValue())
 				}
 			}
@@ -167,7 +167,8 @@ func (h *history) commands() []CommandTimes {
 	return out
 }
 
-// callOf names a call of HTTP and gRPC clients: "http Get". Names of commands have no blank.
+// callOf returns the name of an HTTP or gRPC call, such as "http Get". Redis command names contain no space, so the two
+// cannot collide.
 func callOf(m *dto.Metric) string { return labelOf(m, "protocol") + " " + labelOf(m, "call") }
 
 func labelOf(m *dto.Metric, name string) string {
@@ -179,11 +180,11 @@ func labelOf(m *dto.Metric, name string) string {
 	return ""
 }
 
-// timesOf turns buckets that count everything below their end into such that count once.
+// histogramOf converts cumulative Prometheus buckets to a Histogram.
 func timesOf(h *dto.Histogram) (t Times) {
 	below, last := uint64(0), 0
 	for _, b := range h.GetBucket() {
-		if micros := b.GetUpperBound() * 1e6; micros < 1<<40 { // not the one without an end
+		if micros := b.GetUpperBound() * 1e6; micros < 1<<40 { // skip the +Inf bucket
 			last = bits.Len64(uint64(micros+0.5) - 1) // the next power of two
 			if n := b.GetCumulativeCount() - below; n > 0 {
 				t.add(last, n)

@@ -15,8 +15,8 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-// Report is what a node says about itself to the one that shows the cluster. Fields may be added, never renamed:
-// nodes of several builds ask each other.
+// Report is a node's response to the node that serves the console. Nodes of different versions exchange it, so fields
+// may be added but never renamed.
 type Report struct {
 	Status   *cluster.NodeStatus `json:"status,omitempty"`
 	NotReady string              `json:"notReady,omitempty"`
@@ -35,24 +35,24 @@ type SlowCommand struct {
 	Micros  int64    `json:"micros"`
 	Words   []string `json:"words"`
 	Address string   `json:"address"`
-	Node    string   `json:"node,omitempty"` // set by who asked
+	Node    string   `json:"node,omitempty"` // set by the requesting node
 }
 
-// The parts of a Report that can be asked for.
+// The parts of a Report that can be requested.
 const (
-	partState    = "state" // with since: Slots after it
+	partState    = "state" // includes the Slots after "since"
 	partCommands = "commands"
 	partSlow     = "slow"
-	partHeat     = "heat" // with since: Heat after it
+	partHeat     = "heat" // the Heat after "since"
 	partHotKeys  = "hot-keys"
 	partLogins   = "logins"
 	partCopied   = "copied"
 )
 
-// Report answers another node.
+// Report returns the part of this node's report that query selects.
 func (c *Console) Report(ctx context.Context, query url.Values) (*Report, error) {
 	r := &Report{}
-	since, _ := strconv.ParseInt(query.Get("since"), 10, 64) // all, if it says nothing
+	since, _ := strconv.ParseInt(query.Get("since"), 10, 64) // absent means everything
 	switch query.Get("part") {
 	case partState:
 		status, err := c.options.Node.Status(ctx)
@@ -83,10 +83,11 @@ func (c *Console) Report(ctx context.Context, query url.Values) (*Report, error)
 	return r, nil
 }
 
-// answerWithin is how long a node may take that is well. Within three seconds people see that one is not.
+// reportTimeout is how long a healthy node may take to respond. It is short enough for a failed node to show within
+// three seconds.
 const answerWithin = 1500 * time.Millisecond
 
-// lookout asks all nodes, once for all who watch.
+// collector polls all nodes and shares the result among all viewers.
 type lookout struct {
 	console *Console
 
@@ -101,26 +102,26 @@ type dialled struct {
 	slots   []Slot
 }
 
-// state is what was seen at one moment.
+// snapshot is the result of one poll.
 type state struct {
 	at          time.Time
 	observation *target.Observation
 	slots       map[string][]Slot // by node
-	before      *state            // one earlier, for rates; without one of its own
+	before      *state            // the previous snapshot, for rates; its own prev is nil
 }
 
 func newLookout(c *Console) *lookout {
 	return &lookout{console: c, peers: map[cluster.NodeID]*dialled{}}
 }
 
-// now returns a state that is not older than lookEvery.
+// current returns a snapshot that is no older than pollInterval.
 func (l *lookout) now(ctx context.Context) *state {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.latest != nil && time.Since(l.latest.at) < lookEvery*9/10 {
 		return l.latest
 	}
-	next := l.ask(context.WithoutCancel(ctx)) // others watch, too
+	next := l.ask(context.WithoutCancel(ctx)) // other viewers share the result
 	if next.before = l.latest; next.before != nil {
 		next.before.before = nil
 	}
@@ -128,7 +129,7 @@ func (l *lookout) now(ctx context.Context) *state {
 	return next
 }
 
-// members are those of the cluster, this node alone before there is one. The map is nil then.
+// members returns the cluster map and its members. Before there is a map, it returns nil and only this node.
 func (l *lookout) members() (*cluster.Map, []cluster.Member) {
 	m, _ := l.console.options.Node.Cluster()
 	if m == nil {
@@ -142,7 +143,7 @@ func (l *lookout) members() (*cluster.Map, []cluster.Member) {
 // byName sorts n2 before n10.
 func byName(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) }
 
-// everybody asks several nodes the same at once, and has each answer handled by itself.
+// queryAll queries the nodes in parallel and calls handle for each response, concurrently.
 func (l *lookout) everybody(ctx context.Context, nodes []*dialled, query func(*dialled) url.Values, handle func(i int, r *Report, err error)) {
 	ctx, cancel := context.WithTimeout(ctx, answerWithin)
 	defer cancel()
@@ -165,7 +166,7 @@ func (l *lookout) everybody(ctx context.Context, nodes []*dialled, query func(*d
 	all.Wait()
 }
 
-// dial returns the ways to members. The caller holds mu.
+// dial returns connections to the members and closes those to former members. l.mu must be held.
 func (l *lookout) dial(m *cluster.Map, members []cluster.Member) []*dialled {
 	nodes := make([]*dialled, len(members))
 	next := make(map[cluster.NodeID]*dialled, len(members))
@@ -182,7 +183,7 @@ func (l *lookout) dial(m *cluster.Map, members []cluster.Member) []*dialled {
 	return nodes
 }
 
-// peer returns the way to a member; without a Peer to this node itself. The caller holds mu.
+// peer returns the connection to a member. Its Peer is nil for the local node. l.mu must be held.
 func (l *lookout) peer(m *cluster.Map, member *cluster.Member) *dialled {
 	known := l.peers[member.ID]
 	if known != nil && known.address == member.PeerAddress {
@@ -198,7 +199,7 @@ func (l *lookout) peer(m *cluster.Map, member *cluster.Member) *dialled {
 	return next
 }
 
-// ask makes a new state. The caller holds mu.
+// collect polls the nodes and returns a new snapshot. l.mu must be held.
 func (l *lookout) ask(ctx context.Context) *state {
 	m, members := l.members()
 	s := &state{at: time.Now(), slots: map[string][]Slot{}}

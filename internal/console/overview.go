@@ -15,35 +15,35 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// Overview is the first screen.
+// Overview is the data of the console's main page.
 type Overview struct {
-	Node     string `json:"node"` // that serves the page
+	Node     string `json:"node"` // the node that serves the page
 	Cluster  string `json:"cluster"`
 	Version  string `json:"version"`
 	RESPPort int    `json:"respPort"`
 	At       int64  `json:"at"` // Unix milliseconds
-	// Mood is "good", "busy" while something is under way that ends well by itself, or "bad".
+	// Mood is "good", "bad", or "busy" during a transition that needs no intervention.
 	Mood     string           `json:"mood"`
 	Sentence string           `json:"sentence"`
 	Findings []doctor.Finding `json:"findings"`
 	Copies   int              `json:"copies"`
-	Keys     uint64           `json:"keys"`  // each counted once
+	Keys     uint64           `json:"keys"`  // not counting replicas
 	Bytes    uint64           `json:"bytes"` // of keys and values
 	Nodes    []Row            `json:"nodes"`
-	// Partitions are in the order of their slots. Who watches gets all of them once, and then Changed, by their places in
-	// that list, until there are others.
+	// Partitions is sorted by slot. A watch sends the full list once and then only Changed, keyed by index in that
+	// list, until the set of partitions changes.
 	Partitions []Partition       `json:"partitions,omitempty"`
 	Changed    map[int]Partition `json:"changed,omitempty"`
-	// History is what all nodes together did, oldest first.
+	// History is the combined load of all nodes, oldest first.
 	History []Moment `json:"history"`
 }
 
-// Row is a node in the table of nodes.
+// NodeRow is a row of the node table.
 type Row struct {
 	Name    string `json:"name"`
 	State   string `json:"state"`
 	Zone    string `json:"zone,omitempty"`
-	HTTP    string `json:"http,omitempty"` // its address, where the console is, too
+	HTTP    string `json:"http,omitempty"` // HTTP address, which also serves the console
 	Problem string `json:"problem,omitempty"`
 	Version string `json:"version,omitempty"`
 	Leads   int    `json:"leads"`
@@ -55,8 +55,8 @@ type Row struct {
 	MemoryLimit uint64 `json:"memoryLimit"`
 	DiskFree    uint64 `json:"diskFree"`
 	DiskTotal   uint64 `json:"diskTotal"`
-	Lag         int64  `json:"lag"` // log entries that its furthest copy lacks
-	// Rate is commands a second and P99 their time in milliseconds, in the newest slot.
+	Lag         int64  `json:"lag"` // in log entries, of its slowest replica
+	// Rate is in commands per second and P99 in milliseconds. Both cover the newest slot.
 	Rate float64 `json:"rate"`
 	P99  float64 `json:"p99"`
 }
@@ -64,18 +64,18 @@ type Row struct {
 // Partition is an arc of the ring.
 type Partition struct {
 	ID     int    `json:"id"`
-	From   int    `json:"from"`   // its first slot
-	To     int    `json:"to"`     // its last one
-	Leader int    `json:"leader"` // its place in Overview.Nodes; -1: nobody leads
+	From   int    `json:"from"`   // first slot
+	To     int    `json:"to"`     // last slot
+	Leader int    `json:"leader"` // index in Overview.Nodes; -1 if there is no leader
 	Copies []int  `json:"copies"` // the leader first; -1 for a node that is gone
 	Keys   uint64 `json:"keys"`
 	Bytes  uint64 `json:"bytes"`
 	Lag    int64  `json:"lag"`
-	// Writes is how many there were a second, since the look before.
+	// Writes is the number of writes per second since the previous poll.
 	Writes float64 `json:"writes"`
 }
 
-// Moment is a slot of all nodes together: commands a second, and times in milliseconds.
+// HistoryPoint is one slot summed over all nodes. Rates are per second and latencies in milliseconds.
 type Moment struct {
 	At     int64   `json:"at"`
 	Reads  float64 `json:"reads"`
@@ -132,7 +132,8 @@ func (l *lookout) overview(ctx context.Context, since int64) *Overview {
 	return out
 }
 
-// without leaves out the partitions that are as they were. It returns all of them.
+// omitUnchanged replaces Partitions with Changed if the set of partitions is the same as in before. It returns the full
+// list.
 func (o *Overview) without(before []Partition) []Partition {
 	all := o.Partitions
 	same := func(a, b Partition) bool { return a.ID == b.ID && a.From == b.From && a.To == b.To }
@@ -148,7 +149,7 @@ func (o *Overview) without(before []Partition) []Partition {
 	return all
 }
 
-// say puts the state of a cluster into a sentence: what its users notice comes first.
+// summarizeHealth describes the cluster's state in a sentence, giving priority to what clients notice.
 func say(o *target.Observation, partitions []target.Partition) (mood, sentence string) {
 	down, leaderless, electing := []string{}, 0, 0
 	for i := range o.Nodes {
@@ -194,7 +195,7 @@ func say(o *target.Observation, partitions []target.Partition) (mood, sentence s
 	return "good", nodes + ", and every partition has " + units.Plural(o.ReplicationFactor(), "replica") + "."
 }
 
-// writeRates returns the writes a second of each partition, as its leaders counted them between two looks.
+// writeRates returns each partition's writes per second between s and the previous snapshot.
 func writeRates(s *state) map[int]float64 {
 	revisions := func(s *state) map[int]uint64 {
 		out := map[int]uint64{}
@@ -220,7 +221,7 @@ func writeRates(s *state) map[int]float64 {
 	return rates
 }
 
-// together adds up the slots of all nodes after a time.
+// mergeHistory sums the slots of all nodes that started after since.
 func together(nodes map[string][]Slot, since int64) []Moment {
 	sums := map[int64]*Slot{}
 	for _, slots := range nodes {
@@ -245,7 +246,7 @@ func together(nodes map[string][]Slot, since int64) []Moment {
 		})
 	}
 	slices.SortFunc(out, func(a, b Moment) int { return cmp.Compare(a.At, b.At) })
-	// The newest slot may not have come from all nodes yet: it is told when it surely has.
+	// Withhold the newest slots until they have had time to arrive from all nodes.
 	for len(out) > 0 && time.Since(time.Unix(out[len(out)-1].At, 0)) < slotTime+2*lookEvery {
 		out = out[:len(out)-1]
 	}

@@ -11,19 +11,19 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-// mostNodes is the largest cluster that somebody can try out.
+// maxPlanNodes is the largest node count for which a plan can be requested.
 const mostNodes = 200
 
-// planned is what a wish would bring, how long that takes, and how to have it.
+// planResponse is the forecast for a proposed change, with its duration and the commands that apply it.
 type planned struct {
 	*forecast.Forecast
 	Partitions []placed `json:"partitions"`
 	Commands   []string `json:"commands"`
 	Seconds    float64  `json:"seconds"`
-	PlusData   bool     `json:"plusData,omitempty"` // see howLong
+	PlusData   bool     `json:"plusData,omitempty"` // see estimateDuration
 }
 
-// placed is an arc of the ring before and after: the places of its nodes in Forecast.Nodes.
+// partitionPlacement is a partition's nodes before and after a change, as indexes in Forecast.Nodes.
 type placed struct {
 	From   int   `json:"from"`
 	To     int   `json:"to"`
@@ -31,13 +31,13 @@ type placed struct {
 	After  []int `json:"after"`
 }
 
-// size serves how large the cluster is.
+// size serves the node count and the replication factor.
 func (c *Console) size(w http.ResponseWriter, r *http.Request) {
 	o := c.look.now(r.Context()).observation
 	send(w, map[string]int{"nodes": len(o.Nodes), "copies": o.ReplicationFactor()})
 }
 
-// plan serves what ?nodes= and ?copies= would bring. It changes nothing.
+// plan serves the forecast for ?nodes= and ?copies=. It changes nothing.
 func (c *Console) plan(w http.ResponseWriter, r *http.Request) {
 	number := func(name string, most int) (n int, ok bool) {
 		n, err := strconv.Atoi(r.URL.Query().Get(name))
@@ -68,11 +68,11 @@ func placesOf(f *forecast.Forecast) []placed {
 	return out
 }
 
-// commandsFor returns what somebody types to have a plan carried out.
+// commandsFor returns the shell commands that carry out a plan.
 func commandsFor(program string, o *target.Observation, f *forecast.Forecast) (commands []string) {
 	copies := fmt.Sprintf("%ssetreplica %d", program, f.CopiesAfter)
 	commands = []string{}
-	if f.CopiesAfter < f.CopiesBefore { // fewer nodes may not be enough for the copies before
+	if f.CopiesAfter < f.CopiesBefore { // first, because fewer nodes may not support the old factor
 		commands = append(commands, copies)
 	}
 	if o.Object != "" && f.NodesAfter != f.NodesBefore {
@@ -87,7 +87,7 @@ func commandsFor(program string, o *target.Observation, f *forecast.Forecast) (c
 	return commands
 }
 
-// nodeByNode returns the commands that add and remove nodes: one for each, or a loop if they are many.
+// nodeCommands returns the commands that add and remove nodes: one per node, or a shell loop if there are many.
 func nodeByNode(program string, f *forecast.Forecast) (commands []string) {
 	const many = 4
 	added, gone := 0, []string{}
@@ -112,7 +112,8 @@ func nodeByNode(program string, f *forecast.Forecast) (commands []string) {
 	return commands
 }
 
-// seats names nodes as clusters do that are not in sight: the next has the next number, and the last goes first.
+// sequentialNames predicts node names without access to the deployment: a new node gets the next number, and the last
+// node is removed first.
 type seats struct{ target.Target }
 
 func (seats) NextName(o *target.Observation) string {

@@ -10,21 +10,23 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-// Copied is how many bytes of partitions a node has received, and how long it took, as if one had come after the other.
+// TransferStats is the amount of partition data that a node has received, and the sum of the durations of those
+// transfers.
 type Copied struct {
 	Bytes   uint64  `json:"bytes"`
 	Seconds float64 `json:"seconds"`
 }
 
 const (
-	// stepTime is what a copy takes without its data: its group agrees on it in several steps.
+	// moveOverhead is the duration of a move without data, which takes several rounds of consensus.
 	stepTime = 250 * time.Millisecond
-	// enoughToTell is how much data says how fast it is copied. Less is copied while the steps are made.
+	// minSampleBytes is the least amount of data that gives a meaningful transfer rate. Less than that is copied within
+	// moveOverhead.
 	enoughToTell = 64 << 20
 )
 
-// howLong says how long the moves of a plan take. plusData: and as long as it takes to copy the data, of which nothing is
-// known, because these nodes have not copied much yet.
+// estimateDuration estimates how long the moves of a plan take. plusData is true if the estimate excludes copying the
+// data, because the nodes have not transferred enough yet to know the rate.
 func (c *Console) howLong(ctx context.Context, o *target.Observation, f *forecast.Forecast) (seconds float64, plusData bool) {
 	seconds = float64(f.Moves) * stepTime.Seconds()
 	if f.Bytes < enoughToTell {
@@ -37,7 +39,7 @@ func (c *Console) howLong(ctx context.Context, o *target.Observation, f *forecas
 			sum.Bytes, sum.Seconds = sum.Bytes+r.Copied.Bytes, sum.Seconds+r.Copied.Seconds
 		}
 	}
-	limit := 0.0 // of all nodes that send
+	limit := 0.0 // combined rate limit of all senders
 	if o.Record != nil && o.Record.Map != nil {
 		limit = float64(o.Record.Map.Settings.SnapshotBytesPerSecond) * float64(len(reports))
 	}

@@ -9,7 +9,7 @@ import (
 	"sync"
 )
 
-// Speed is a command as all nodes together served it since they were started.
+// CommandStats holds the counters and latency of one command, summed over all nodes since they started.
 type Speed struct {
 	Name   string  `json:"name"`
 	Kind   string  `json:"kind,omitempty"` // "read", "write" or neither
@@ -20,7 +20,7 @@ type Speed struct {
 	Times  Times   `json:"times"`
 }
 
-// answers asks all nodes for a part of a Report. Nodes that do not answer are named.
+// gather requests a part of the Report from all nodes. silent names the nodes that did not respond.
 func (l *lookout) answers(ctx context.Context, query url.Values) (reports map[string]*Report, silent []string) {
 	l.mu.Lock()
 	m, members := l.members()
@@ -41,7 +41,7 @@ func (l *lookout) answers(ctx context.Context, query url.Values) (reports map[st
 	return reports, silent
 }
 
-// commands serves how fast each command is.
+// commands serves the statistics of each command.
 func (c *Console) commands(w http.ResponseWriter, r *http.Request) {
 	reports, silent := c.look.answers(r.Context(), url.Values{"part": {partCommands}})
 	sums := map[string]*Speed{}
@@ -65,10 +65,10 @@ func (c *Console) commands(w http.ResponseWriter, r *http.Request) {
 	send(w, map[string]any{"commands": all, "silent": silent})
 }
 
-// mostSlow is how many slow commands are shown.
+// maxSlowCommands is the number of slow commands shown.
 const mostSlow = 200
 
-// slow serves the slow logs of all nodes as one, newest first.
+// slow serves the merged slow logs of all nodes, newest first.
 func (c *Console) slow(w http.ResponseWriter, r *http.Request) {
 	reports, silent := c.look.answers(r.Context(), url.Values{"part": {partSlow}})
 	all := []SlowCommand{}

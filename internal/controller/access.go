@@ -16,20 +16,18 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// sayAgain is how often the nodes are told anew who may use them, although nothing is known
-// to have changed.
+// userResyncInterval is how often users are sent to the nodes again when nothing is known to have changed.
 const sayAgain = 5 * time.Minute
 
-// said is what the nodes were told last, and what came of it.
+// userSync records the last user change sent to the nodes and its result.
 type said struct {
 	what   [sha256.Size]byte
 	at     time.Time
 	status v1alpha1.AccessStatus
 }
 
-// keepAccess tells the nodes who may use the cluster: what spec.access says. Nodes change
-// nothing when they know it already. Without spec.access that is left to others, who can use
-// ACL SETUSER, and only what an earlier spec.access said is taken back.
+// reconcileAccess applies spec.access to the nodes. The change is idempotent. Without spec.access, users are managed
+// externally (ACL SETUSER), and only the effects of an earlier spec.access are reverted.
 func (r *Reconciler) keepAccess(ctx context.Context, s *scope) error {
 	one := r.planes.of(s.kvc)
 	s.access = s.before.Access
@@ -44,7 +42,7 @@ func (r *Reconciler) keepAccess(ctx context.Context, s *scope) error {
 	}
 	wish := s.kvc.Spec.Access
 	if wish == nil && newest == 0 {
-		if s.access.Mode == "" || len(s.heard) > 0 { // nobody ever told them of users
+		if s.access.Mode == "" || len(s.heard) > 0 { // no user was ever configured
 			s.setAccess(r, v1alpha1.AccessStatus{Mode: v1alpha1.AccessOpen})
 		}
 		return nil
@@ -89,13 +87,13 @@ func (r *Reconciler) keepAccess(ctx context.Context, s *scope) error {
 	return nil
 }
 
-// lockedOut tells whether the nodes were started closed and never knew anybody.
+// lockedOut reports whether the nodes were started with login required and have never received any users.
 func (s *scope) lockedOut() bool {
 	live := s.liveGuard()
 	return s.kvc.Spec.Access != nil && s.before.Access.Mode == "" && (live == nil || live.RequireLogin)
 }
 
-// setAccess notes who may use the cluster, and tells when that changes.
+// setAccess records the access status and emits an event if the mode changed.
 func (s *scope) setAccess(r *Reconciler, now v1alpha1.AccessStatus) {
 	s.access = now
 	if now.Mode == s.before.Access.Mode {
@@ -116,8 +114,8 @@ func (s *scope) accessSecret() string {
 	return objects.AccessSecretName(s.kvc.Name)
 }
 
-// accessWish is what the spec asks of the nodes. Without spec.access it takes back what an
-// earlier one said.
+// desiredAccess returns the user change that the spec calls for. Without spec.access, the change reverts an earlier
+// one.
 func (r *Reconciler) accessWish(ctx context.Context, s *scope) (change *cluster.ChangeUsers, lineBreak bool, err error) {
 	owner := "KVCluster " + s.kvc.Namespace + "/" + s.kvc.Name
 	user := cluster.SetUser{Name: access.DefaultName, Owner: owner, Rules: []string{"reset", "on", "~*", "&*", "+@all"}}
@@ -157,12 +155,12 @@ func (r *Reconciler) accessWish(ctx context.Context, s *scope) (change *cluster.
 func digestOf(change *cluster.ChangeUsers) [sha256.Size]byte {
 	b, err := json.Marshal(change)
 	if err != nil {
-		panic(fmt.Sprintf("encode a user change: %v", err)) // plain texts
+		panic(fmt.Sprintf("encode a user change: %v", err)) // strings always encode
 	}
 	return sha256.Sum256(b)
 }
 
-// ownerOf returns who declares a user; empty: nobody, or there is no such user.
+// ownerOf returns the owner of the named user, or "" if the user has no owner or does not exist.
 func ownerOf(status *cluster.UsersStatus, name string) string {
 	for _, u := range status.Users {
 		if u.Name == name {

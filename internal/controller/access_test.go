@@ -27,7 +27,7 @@ var _ = Describe("Access to a KVCluster", func() {
 		Eventually(func() error { return api.Get(ctx, client.ObjectKey{Namespace: b.ns, Name: name}, s) }).Should(Succeed())
 		return s
 	}
-	// changed gives a Secret other content, and lets the operator see it.
+	// changed replaces the data of a Secret and expires the operator's cached copy.
 	changed := func(ctx context.Context, name string, content map[string]string) {
 		GinkgoHelper()
 		Eventually(func() error {

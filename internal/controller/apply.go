@@ -14,28 +14,24 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// fieldOwner is the name under which the operator applies objects.
+// fieldOwner is the operator's field manager name for server-side apply.
 const fieldOwner = "ringkv-operator"
 
-// applier writes objects by server-side apply, and only when there is something
-// to write.
+// applier writes objects with server-side apply, skipping writes that would change nothing.
 //
-// What "something" means without knowing every default that the API server
-// fills in: after an apply the API server says which fields are ours
-// (metadata.managedFields). Whoever changes one of them takes it away from us,
-// so as long as we still own all of them, and want the same, nothing has to be
-// written. The memory of that is in this process only; a new one applies every
-// object once, which changes nothing and is not a new resource version.
+// It detects these without knowing the API server's defaults. After an apply, metadata.managedFields lists the fields
+// that the operator owns, and any other writer that changes one takes over its ownership. So no write is needed while
+// both the owned fields and the desired configuration are unchanged. This state is kept in memory only: a new process
+// applies every object once, which is a no-op and does not change the resource version.
 type applier struct {
 	client client.Client
-	reader client.Reader // without a cache
+	reader client.Reader // uncached
 
 	mu   sync.Mutex
 	seen map[types.UID]applied
 }
 
-// applied is what was wanted at the last apply, and the fields that were ours
-// after it.
+// applied holds digests of the last applied configuration and of the fields owned after applying it.
 type applied struct {
 	wanted, owned [sha256.Size]byte
 }
@@ -44,16 +40,15 @@ func newApplier(c client.Client, reader client.Reader) *applier {
 	return &applier{client: c, reader: reader, seen: map[types.UID]applied{}}
 }
 
-// errNotOurs says that an object of that name exists and is somebody else's.
+// notOwnedError reports that an object with the required name exists but has another owner.
 type errNotOurs struct{ kind, name, owner string }
 
 func (e *errNotOurs) Error() string {
 	return fmt.Sprintf("%s %s already exists and belongs to %s: delete or rename it, or give the KVCluster another name", e.kind, e.name, e.owner)
 }
 
-// apply brings the object to what config says, and tells whether it wrote.
-// live is the object as the cache has it, nil when the cache has none. owner is
-// the KVCluster: an object that belongs to somebody else is not touched.
+// apply makes the object match config and reports whether that changed it. live is the cached object, or nil. owner is
+// the UID of the KVCluster; an object with another owner is left untouched.
 func (a *applier) apply(ctx context.Context, owner types.UID, live client.Object, config any) (bool, error) {
 	raw, err := json.Marshal(config)
 	if err != nil {
@@ -88,8 +83,8 @@ func (a *applier) upToDate(live client.Object, wanted [sha256.Size]byte) bool {
 	return ok && last.wanted == wanted && last.owned == ownedFields(live.GetManagedFields())
 }
 
-// refuseForeign looks at the object without a cache, since the cache holds the
-// operator's own only, and returns its resource version; empty when there is none.
+// checkOwnership returns the object's resource version, or "" if it does not exist, and fails if it has another owner.
+// It bypasses the cache, which holds only the operator's own objects.
 func (a *applier) refuseForeign(ctx context.Context, owner types.UID, wanted *unstructured.Unstructured) (string, error) {
 	live := &metav1.PartialObjectMetadata{}
 	live.SetGroupVersionKind(wanted.GroupVersionKind())
@@ -112,8 +107,8 @@ func (a *applier) refuseForeign(ctx context.Context, owner types.UID, wanted *un
 	return live.GetResourceVersion(), nil
 }
 
-// hasLabels tells whether the object has the labels, which an object without an
-// owner must: it is one that a deleted KVCluster left behind.
+// hasLabels reports whether o has all the labels. An ownerless object that has them was left behind by a deleted
+// KVCluster and may be adopted.
 func hasLabels(o client.Object, labels map[string]string) bool {
 	for k, v := range labels {
 		if o.GetLabels()[k] != v {
@@ -123,7 +118,7 @@ func hasLabels(o client.Object, labels map[string]string) bool {
 	return true
 }
 
-// forget drops what is known of an object that is gone.
+// forget drops the state kept for a deleted object.
 func (a *applier) forget(uid types.UID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -18,8 +18,8 @@ import (
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
-// How long certificates live, and how long before their end they are made anew. The operator
-// may be away for as long as a node's certificate has left.
+// Certificate lifetimes, and how long before expiry certificates are renewed. A cluster tolerates an operator outage as
+// long as the remaining lifetime of its node certificate.
 const (
 	nodeLife, nodeRenewal         = 365 * day, 120 * day
 	operatorLife, operatorRenewal = day, day / 2
@@ -29,14 +29,14 @@ const (
 	day = 24 * time.Hour
 )
 
-// sealed is a Secret's certificate, its key and the authorities that its owner trusts.
+// certBundle is the data of a TLS Secret: a certificate, its key and the trusted CAs.
 type sealed map[string][]byte
 
 func (s sealed) identity() (*pki.Identity, error) {
 	return pki.ReadIdentity(s[corev1.TLSCertKey], s[corev1.TLSPrivateKeyKey], s[objects.ClientCAKey])
 }
 
-// trusts tells whether who has these authorities takes the other certificate for a node's.
+// trusts reports whether the CAs of s accept the certificate of other as a node certificate, ignoring expiry.
 func (s sealed) trusts(other sealed, name pki.Name) bool {
 	mixed := maps.Clone(other)
 	mixed[objects.ClientCAKey] = s[objects.ClientCAKey]
@@ -48,11 +48,11 @@ func (s sealed) trusts(other sealed, name pki.Name) bool {
 	return err == nil || errors.As(err, new(*pki.OutOfTime))
 }
 
-// signer makes the certificates of one KVCluster.
+// signer issues the certificates of one KVCluster.
 type signer struct {
 	authority *pki.Authority
-	cert      []byte // of the authority, in PEM
-	print     string // its fingerprint, as nodes tell it
+	cert      []byte // CA certificate, PEM-encoded
+	print     string // of the CA, as nodes report it
 	name      pki.Name
 	now       time.Time
 }
@@ -69,7 +69,7 @@ func newSigner(certPEM, keyPEM []byte, name pki.Name, now time.Time) (*signer, e
 	return &signer{authority: a, cert: cert, print: fingerprint(cert), name: name, now: now}, nil
 }
 
-// fingerprint is that of the first certificate.
+// fingerprint returns the SHA-256 fingerprint of the first certificate in certPEM.
 func fingerprint(certPEM []byte) string {
 	block, _ := pem.Decode(certPEM)
 	if block == nil {
@@ -79,14 +79,13 @@ func fingerprint(certPEM []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// issue makes a certificate for who trusts those in the bundle.
+// issue issues a certificate and combines it with the trusted CAs in bundle.
 func (s *signer) issue(role pki.Role, life time.Duration, bundle []byte) (sealed, error) {
 	cert, key, err := s.authority.Issue(role, s.name, life, s.now)
 	return sealed{corev1.TLSCertKey: cert, corev1.TLSPrivateKeyKey: key, objects.ClientCAKey: bundle}, err
 }
 
-// made reads a certificate, and tells whether it is this authority's for that role. It may
-// have ended.
+// issued parses a certificate and reports whether this CA issued it for role. The certificate may have expired.
 func (s *signer) made(has sealed, role pki.Role) (i *pki.Identity, ours bool) {
 	only := maps.Clone(has)
 	if only == nil {
@@ -101,8 +100,8 @@ func (s *signer) made(has sealed, role pki.Role) (i *pki.Identity, ours bool) {
 	return i, err == nil || errors.As(err, new(*pki.OutOfTime))
 }
 
-// worn tells whether a certificate should be made anew for its age. One that ends with its
-// authority is not made anew for a few hours more.
+// needsRenewal reports whether a certificate is close enough to expiry to be renewed. If the CA's own expiry caps its
+// lifetime, it is not renewed to gain only a few hours.
 func (s *signer) worn(i *pki.Identity, life, renewal time.Duration) bool {
 	next := s.now.Add(life)
 	if next.After(s.authority.Expires()) {
@@ -111,12 +110,12 @@ func (s *signer) worn(i *pki.Identity, life, renewal time.Duration) bool {
 	return i.Expires().Sub(s.now) <= renewal && next.Sub(i.Expires()) > day/4
 }
 
-// forNodes returns what the nodes should have, given what they have and what they say. A new
-// authority takes its place in three steps, each when all nodes have made the one before:
+// nextNodeCert returns the next content of the nodes' Secret, given its current content and the nodes' reports. A new
+// CA is rolled out in three steps, each starting once all nodes have completed the previous one:
 //
-//	trust it as well -> certificates by it -> forget the old one
+//	trust both CAs -> use a certificate from the new CA -> drop the old CA
 //
-// The files reach the nodes by the kubelet, without a restart.
+// The kubelet updates the mounted files, so no restart is needed.
 func (s *signer) forNodes(has sealed, all shown) (sealed, error) {
 	i, ours := s.made(has, pki.RoleNode)
 	if i == nil {
@@ -141,8 +140,8 @@ func (s *signer) forNodes(has sealed, all shown) (sealed, error) {
 	return has, nil
 }
 
-// forLooking returns what somebody should have who comes to the nodes and is none, as the
-// operator and viewers do.
+// nextClientCert returns the next certificate bundle for a client of the peer port that is not a node: the operator or
+// a viewer.
 func (s *signer) forLooking(has sealed, role pki.Role, life, renewal time.Duration, bundle []byte, all shown) (sealed, error) {
 	i, ours := s.made(has, role)
 	if i == nil || ours && s.worn(i, life, renewal) || !ours && (all.trust(s.print) || !s.now.Before(i.Expires())) {
@@ -155,25 +154,24 @@ func (s *signer) forLooking(has sealed, role pki.Role, life, renewal time.Durati
 	return has, nil
 }
 
-// shown is what the nodes say of their certificates.
+// tlsReports holds the TLS state reported by the nodes.
 type shown struct {
-	pods  int // as many should say something
+	pods  int // number of reports expected
 	nodes []cluster.PeerTLSStatus
 }
 
-// trust tells whether all nodes trust an authority.
+// allTrust reports whether every node trusts the CA with the given fingerprint.
 func (s shown) trust(print string) bool {
 	return len(s.nodes) >= s.pods && !slices.ContainsFunc(s.nodes, func(n cluster.PeerTLSStatus) bool { return !slices.Contains(n.Authorities, print) })
 }
 
-// show tells whether all nodes use a certificate.
+// allUse reports whether every node uses the given certificate.
 func (s shown) show(i *pki.Identity) bool {
 	ends := cluster.MillisOf(i.Expires())
 	return len(s.nodes) >= s.pods && !slices.ContainsFunc(s.nodes, func(n cluster.PeerTLSStatus) bool { return n.Expires != ends })
 }
 
-// readSealed reads a Secret that the operator did not make. What nobody would take is a
-// refusal.
+// parseUserCert parses and validates a user-provided Secret. It returns a finding if the certificate is unusable.
 func readSealed(secret string, has sealed, name pki.Name, role pki.Role, now time.Time) (*pki.Identity, error) {
 	for _, key := range []string{corev1.TLSCertKey, corev1.TLSPrivateKeyKey, objects.ClientCAKey} {
 		if len(has[key]) == 0 {

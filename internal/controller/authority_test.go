@@ -14,7 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
-// newTestSigner has a new authority, for a cluster called demo in the namespace shop.
+// newTestSigner returns a signer with a new CA for cluster shop/demo.
 func newTestSigner(t *testing.T, now time.Time) *signer {
 	t.Helper()
 	a, err := pki.NewAuthority("test", now)
@@ -26,7 +26,7 @@ func newTestSigner(t *testing.T, now time.Time) *signer {
 	return s
 }
 
-// show is what three nodes say that have those files; the last one is late and has others.
+// reportsFor returns the reports of three nodes: two that have loaded current, and one that has loaded lagging.
 func show(t *testing.T, has, late sealed) shown {
 	t.Helper()
 	out := shown{pods: 3}
@@ -70,7 +70,7 @@ func TestCertificatesAreRenewedInTimeAndNotAllTheTime(t *testing.T) {
 	require.NoError(t, err)
 	renewals, looks := 0, 0
 	for end := s.authority.Expires(); s.now.Before(end); s.now = s.now.Add(3 * day) {
-		next, err := s.forNodes(has, shown{pods: 3}) // no node answers, and none has to
+		next, err := s.forNodes(has, shown{pods: 3}) // renewal needs no reports from the nodes
 		require.NoError(t, err)
 		if string(next[corev1.TLSCertKey]) != string(has[corev1.TLSCertKey]) {
 			renewals++

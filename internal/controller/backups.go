@@ -20,30 +20,28 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// The nodes make the backups, keep to the schedule and look at what is in the place. The
-// operator tells them what spec.backup says, by way of the cluster map, gives them what they need
-// to get there, and shows what they say.
+// The nodes take backups, follow the schedule and scan the backup location. The operator passes spec.backup to them
+// through the cluster map, mounts the credentials and volumes they need, and publishes the status they report.
 
-// backupLook is how often the nodes are asked for the backups, and backupWatch the same while
-// one is being made or somebody waits for one.
+// Intervals for polling the nodes' backup status. The fast one applies while a backup is running or awaited.
 const (
 	backupLook  = 30 * time.Second
 	backupWatch = 3 * time.Second
 )
 
-// backupNews is what the nodes last said of the backups.
+// backupStatusCache caches the backup status last reported by the nodes.
 type backupNews struct {
 	mu     sync.Mutex
-	status *cluster.BackupsStatus // nil: they did not say
+	status *cluster.BackupsStatus // nil if the request failed
 	err    error
 	asked  time.Time
-	// changed is when something was done that earlier answers know nothing of.
+	// invalidatedAt is the time of the last change. Responses to earlier requests are stale.
 	changed time.Time
-	// doubted is the last look at the place before a backup could not be deleted there.
+	// staleScan is the time of the last scan of the location before a backup could not be deleted.
 	doubted cluster.Millis
 }
 
-// get returns the last answer, and whether it is fresh enough.
+// get returns the cached response and reports whether it is valid and younger than maxAge.
 func (n *backupNews) get(now time.Time, fresh time.Duration) (status *cluster.BackupsStatus, ok bool, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -58,30 +56,29 @@ func (n *backupNews) set(asked time.Time, status *cluster.BackupsStatus, err err
 	}
 }
 
-// outdate has the nodes asked anew before anybody believes anything.
+// invalidate forces the next reader to query the nodes.
 func (n *backupNews) outdate(now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.changed = now
 }
 
-// doubt notes that a backup could not be deleted after that look at the place.
+// markScanStale records that a backup could not be deleted after the given scan of the location.
 func (n *backupNews) doubt(looked cluster.Millis) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.doubted = looked
 }
 
-// doubts tells whether the place has not been read since. Nodes that cannot read it go on telling
-// what they saw last.
+// isScanStale reports whether the location has not been scanned since a deletion failed. Nodes that cannot read the
+// location keep reporting their last scan.
 func (n *backupNews) doubts(looked cluster.Millis) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return looked == n.doubted
 }
 
-// backupsOf returns what the nodes of a KVCluster say of its backups. An answer is used for as
-// long as fresh.
+// fetchBackupStatus returns the backup status of a KVCluster's nodes. A cached response is reused for up to maxAge.
 func (r *Reconciler) backupsOf(ctx context.Context, key types.NamespacedName, fresh time.Duration) (*cluster.BackupsStatus, error) {
 	one := r.planes.get(key)
 	if one == nil {
@@ -100,16 +97,16 @@ func (r *Reconciler) backupsOf(ctx context.Context, key types.NamespacedName, fr
 	return status, err
 }
 
-// backupSight is what is known of the backups of a cluster that should have some.
+// backupObservation is the observed backup state of a cluster with spec.backup.
 type backupSight struct {
-	place   cluster.BackupPlace    // where they should be, as the nodes see it
-	refused *refusal               // why they are not made as spec.backup asks
-	status  *cluster.BackupsStatus // what the nodes say; nil if they do not
-	silence string                 // why they do not
+	place   cluster.BackupPlace    // desired location, as the nodes see it
+	refused *refusal               // why spec.backup cannot be honored
+	status  *cluster.BackupsStatus // nil if the nodes did not respond
+	silence string                 // why status is nil
 }
 
-// lookAtBackups asks the nodes what is in the place of the backups, and decides what the pods
-// need to get there.
+// observeBackups fetches the backup status from the nodes and decides what the pods must mount to reach the backup
+// location.
 func (r *Reconciler) lookAtBackups(ctx context.Context, s *scope) error {
 	wish := s.kvc.Spec.Backup
 	if wish == nil {
@@ -147,8 +144,8 @@ func (r *Reconciler) lookAtBackups(ctx context.Context, s *scope) error {
 	return nil
 }
 
-// podsReachBackups tells whether all pods have what spec.backup names. Nodes hear of a new place
-// when that is so: a backup that begins while pods are replaced would find no credentials.
+// podsHaveBackupMounts reports whether all pods mount the Secret and volume named in spec.backup. A new location is
+// published only then, because a backup started during the rollout would find no credentials.
 func (s *scope) podsReachBackups() bool {
 	if s.kvc.Spec.Backup == nil {
 		return true
@@ -161,7 +158,7 @@ func (s *scope) podsReachBackups() bool {
 	return true
 }
 
-// withoutBackups is the image of a node that knows nothing of backups; empty if all do.
+// imageWithoutBackups returns the image of a node that does not support backups, or "" if all nodes do.
 func (s *scope) withoutBackups() string {
 	for _, name := range s.podNames() {
 		if n, ok := s.heard[name]; ok && n.BackupFormat == 0 {
@@ -171,8 +168,8 @@ func (s *scope) withoutBackups() string {
 	return ""
 }
 
-// reachBackups returns what pods should have to get to the place of the backups. Pods that run
-// keep what they have as long as a Secret or volume is missing: none is broken by it.
+// desiredBackupMounts returns the mounts that pods need to reach the backup location. While a Secret or volume is
+// missing, it returns the current mounts, so that running pods are not broken.
 func (r *Reconciler) reachBackups(ctx context.Context, s *scope) (objects.Place, error) {
 	wish := objects.PlaceOf(&s.kvc.Spec.Backup.BackupPlace)
 	var live objects.Place
@@ -197,7 +194,7 @@ func (r *Reconciler) reachBackups(ctx context.Context, s *scope) (objects.Place,
 			return live, err
 		case secret == nil && s.statefulSet != nil:
 			return live, noBucketSecret(wish.SecretName)
-		case secret == nil: // new pods find it as soon as it is there
+		case secret == nil: // new pods pick it up once it exists
 			return wish, noBucketSecret(wish.SecretName)
 		}
 	}
@@ -208,7 +205,7 @@ func noBucketSecret(name string) refusal {
 	return refusal{reasonCredentialsUnusable, fmt.Sprintf("Secret %s not found: create it with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", name)}
 }
 
-// refused returns the refusal that an error is; nil if it is none.
+// asFinding returns the finding in err's chain, or nil.
 func refused(err error) *refusal {
 	if r, ok := errors.AsType[refusal](err); ok {
 		return &r
@@ -216,13 +213,13 @@ func refused(err error) *refusal {
 	return nil
 }
 
-// placeOf translates a place. seen turns its URL into what the nodes see.
+// toBackupLocation converts a backup location from the API. seen maps its URL to the one that the nodes use.
 func placeOf(p *v1alpha1.BackupPlace, e v1alpha1.BackupEncryptionSpec, seen func(url string) string) cluster.BackupPlace {
 	return cluster.BackupPlace{URL: seen(p.URL), Endpoint: p.Endpoint, Region: p.Region, KMSKey: e.KMSKey}
 }
 
-// backupSettings translates spec.backup. The error is a refusal: the schema cannot see
-// everything that is wrong with a schedule.
+// backupSettings converts spec.backup. It returns a finding for an invalid schedule, which the schema cannot fully
+// validate.
 func backupSettings(wish *v1alpha1.BackupSpec) (cluster.Backups, error) {
 	if wish == nil {
 		return cluster.Backups{}, nil
@@ -246,7 +243,7 @@ func backupSettings(wish *v1alpha1.BackupSpec) (cluster.Backups, error) {
 	return b, nil
 }
 
-// backedUp: the cluster could be restored, by what is in the place.
+// backedUp computes the BackedUp condition: whether the cluster can be restored from its backup location.
 func (s situation) backedUp() verdict {
 	b := s.backups
 	switch {
@@ -285,7 +282,8 @@ func (s situation) backedUp() verdict {
 	return yes(reasonRestorable, "the newest backup was taken at %s%s", clockTime(last.Taken), readBack(b.status))
 }
 
-// reportEarlierBackups sets or removes the condition EarlierBackups. While the nodes say nothing it stays as it is.
+// reportEarlierBackups sets or removes the EarlierBackups condition. It leaves the condition unchanged while the backup
+// status is unknown.
 func (s *scope) reportEarlierBackups(conditions *[]metav1.Condition, now metav1.Time) {
 	var warning string
 	if s.kvc.Spec.Backup != nil && s.kvc.Annotations[objects.AnnotationIgnoreEarlierBackups] != "true" {
@@ -305,7 +303,8 @@ func (s *scope) reportEarlierBackups(conditions *[]metav1.Condition, now metav1.
 	meta.SetStatusCondition(conditions, c)
 }
 
-// readBack says more of good backups. It has nothing that moves on with the log.
+// restorabilityDetails returns a suffix for the BackedUp message. It omits values that change as the archived log
+// advances.
 func readBack(s *cluster.BackupsStatus) (more string) {
 	if s.Settings.LogSeconds > 0 {
 		more = ", and any point in time since then can be restored"
@@ -323,7 +322,7 @@ func lastVerified(s *cluster.BackupsStatus) (at cluster.Millis) {
 	return at
 }
 
-// newestWhole is the newest backup that is complete; nil if there is none.
+// newestComplete returns the newest complete backup, or nil.
 func newestWhole(s *cluster.BackupsStatus) (newest *cluster.Backup) {
 	for i, b := range s.Backups {
 		if !b.Incomplete && (newest == nil || b.Taken > newest.Taken) {
@@ -333,12 +332,12 @@ func newestWhole(s *cluster.BackupsStatus) (newest *cluster.Backup) {
 	return newest
 }
 
-// clockTime is a moment for messages. It has no more than seconds.
+// formatTime formats a time for messages, to the second.
 func clockTime(at cluster.Millis) string {
 	return time.UnixMilli(int64(at)).UTC().Format("2006-01-02 15:04:05 UTC")
 }
 
-// apiTime is a moment as the API has it; nil for none.
+// apiTime converts a timestamp to its API form. It returns nil for zero.
 func apiTime(at cluster.Millis) *metav1.Time {
 	if at == 0 {
 		return nil
@@ -347,7 +346,7 @@ func apiTime(at cluster.Millis) *metav1.Time {
 	return &t
 }
 
-// backupStatus is what the status of a KVCluster says of its backups.
+// backupStatus builds status.backup of a KVCluster.
 func backupStatus(s *cluster.BackupsStatus) *v1alpha1.BackupStatus {
 	out := &v1alpha1.BackupStatus{Next: apiTime(s.Next), Verified: apiTime(lastVerified(s))}
 	if last := newestWhole(s); last != nil {

@@ -22,7 +22,7 @@ var _ = Describe("Backups of a KVCluster", func() {
 	var b *bench
 	BeforeEach(func(ctx context.Context) { b = newBench(ctx) })
 
-	// kvbackups are those of the namespace, each with what its condition says.
+	// kvbackups polls the Ready condition of each KVBackup in the namespace.
 	kvbackups := func(ctx context.Context) func() map[string]string {
 		return func() map[string]string {
 			var list v1alpha1.KVBackupList
@@ -82,7 +82,7 @@ var _ = Describe("Backups of a KVCluster", func() {
 		b.later(ctx, time.Minute)
 		Eventually(kvbackups(ctx)).Should(And(HaveLen(1), HaveKey(HavePrefix("demo.night"))))
 
-		// deleteAll insists: otherwise the last backup is kept.
+		// deleteAll forces the deletion, because the last backup would otherwise be kept.
 		deleteAll := func() {
 			for name := range kvbackups(ctx)() {
 				force := client.RawPatch(types.MergePatchType, []byte(`{"metadata": {"annotations": {"ringkv.dev/delete-backup": "true"}}}`))

@@ -14,13 +14,12 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/objects"
 )
 
-// checkCertificate decides what TLS the pods should serve with: what spec.tls says, as
-// soon as its Secret can be used. Until then pods that run keep what they have, since
-// one that was replaced could not start again. Those of a new cluster wait for the
-// Secret as pods do.
+// checkCertificate decides the TLS settings of the pods. It adopts spec.tls as soon as its Secret is usable. Until
+// then, existing pods keep their settings, because a replaced pod could not start. Pods of a new cluster wait for the
+// Secret like any pod with a missing volume.
 //
-// The Secret is read past the cache, and only by its name: the operator may not list
-// Secrets. So nothing wakes it when the Secret comes; a refusal makes it look again.
+// The operator may not list Secrets, so it reads this one by name, uncached, and gets no event when it is created.
+// Recording a finding causes a requeue instead.
 func (r *Reconciler) checkCertificate(ctx context.Context, s *scope) error {
 	s.tls = s.kvc.Spec.TLS
 	if s.tls == nil {
@@ -48,7 +47,7 @@ func (r *Reconciler) checkCertificate(ctx context.Context, s *scope) error {
 	return nil
 }
 
-// unusable says why nodes could not serve with what is in a Secret; empty if they can.
+// validateTLSSecret returns why nodes cannot serve TLS with the Secret, or "" if they can.
 func unusable(secret *corev1.Secret, auth v1alpha1.ClientAuth) string {
 	needed := []string{corev1.TLSCertKey, corev1.TLSPrivateKeyKey}
 	pem := certificate.PEM{Cert: secret.Data[corev1.TLSCertKey], Key: secret.Data[corev1.TLSPrivateKeyKey]}

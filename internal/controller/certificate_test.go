@@ -16,7 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/objects"
 )
 
-// certified is a Secret with a certificate, its key and the authority.
+// newTLSSecret returns a Secret with a certificate, its key and the CA.
 func certified(namespace, name string) *corev1.Secret {
 	GinkgoHelper()
 	authority, err := certtest.NewAuthority()
@@ -38,7 +38,7 @@ var _ = Describe("TLS of a KVCluster", func() {
 	var b *bench
 	BeforeEach(func(ctx context.Context) { b = newBench(ctx) })
 
-	// serves returns what the StatefulSet has in its template.
+	// liveTLS returns the TLS settings in the StatefulSet's template.
 	serves := func(ctx context.Context) *v1alpha1.TLSSpec {
 		GinkgoHelper()
 		var set appsv1.StatefulSet

@@ -18,11 +18,11 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/objects"
 )
 
-// settleClaims marks the volumes of nodes that leave, before the StatefulSet is
-// made smaller, and deletes marked ones whose pods are gone. See decideClaim.
+// reconcileDepartedClaims marks the claims of departing nodes before the StatefulSet is scaled down, and deletes marked
+// claims whose pods are gone. See decideClaim.
 func (r *Reconciler) settleClaims(ctx context.Context, s *scope) error {
 	if s.plane == nil {
-		return nil // nothing is known, so nothing is done
+		return nil // the state of the nodes is unknown
 	}
 	members := map[int]bool{}
 	for _, n := range memberOrdinals(s.kvc.Name, s.plane.Members) {
@@ -59,8 +59,8 @@ func (r *Reconciler) settleClaims(ctx context.Context, s *scope) error {
 	return nil
 }
 
-// annotateClaim sets annotationLeft, or takes it off when proof is nil. It fails
-// if the claim is not the one that was looked at.
+// annotateClaim sets annotationLeft to proof, or removes it if proof is nil. It fails if the claim has changed since it
+// was read.
 func (r *Reconciler) annotateClaim(ctx context.Context, claim *corev1.PersistentVolumeClaim, proof *string) error {
 	before := claim.DeepCopy()
 	if proof == nil {
@@ -74,8 +74,8 @@ func (r *Reconciler) annotateClaim(ctx context.Context, claim *corev1.Persistent
 	return r.Patch(ctx, claim, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
 }
 
-// deleteClaim deletes a marked claim. That its pod is gone and the StatefulSet
-// smaller is looked up again without the cache, which may be behind.
+// deleteClaim deletes a marked claim. Because the cache may be stale, it first confirms with uncached reads that the
+// pod is gone and the StatefulSet is scaled down.
 func (r *Reconciler) deleteClaim(ctx context.Context, s *scope, ordinal int, claim *corev1.PersistentVolumeClaim) error {
 	pod, err := find(ctx, r.Reader, &corev1.Pod{}, s.kvc.Namespace, objects.PodName(s.kvc.Name, ordinal))
 	if err != nil || pod != nil {
@@ -96,14 +96,14 @@ func (r *Reconciler) deleteClaim(ctx context.Context, s *scope, ordinal int, cla
 	return nil
 }
 
-// growVolumes brings the volumes to storage.size, and tells of those that do not come.
+// growVolumes resizes the volumes to storage.size and reports those that cannot be provisioned or resized.
 func (r *Reconciler) growVolumes(ctx context.Context, s *scope) error {
 	if s.before.ClusterID == "" && s.volumesTooSmall() {
-		return nil // they are replaced: see renewClaims
+		return nil // recreateClaims replaces them
 	}
 	wanted := s.kvc.Spec.Storage.Size
 	classes := map[string]*storagev1.StorageClass{}
-	faults := map[string][]string{} // the claims that have one, by what it is
+	faults := map[string][]string{} // claim names by problem
 	for ordinal := range int(s.kvc.Spec.Nodes) {
 		claim := s.claims[ordinal]
 		if claim == nil || claim.DeletionTimestamp != nil {
@@ -142,14 +142,14 @@ func (r *Reconciler) growVolumes(ctx context.Context, s *scope) error {
 	return nil
 }
 
-// settled tells whether a claim has a volume that is large enough: it is so almost
-// always, and then nobody has to look at its class.
+// hasCapacity reports whether a claim is bound to a large enough volume. In this common case its StorageClass need not
+// be read.
 func settled(claim *corev1.PersistentVolumeClaim, wanted resource.Quantity) bool {
 	has := claim.Status.Capacity[corev1.ResourceStorage]
 	return claim.Spec.VolumeName != "" && has.Cmp(wanted) >= 0
 }
 
-// resizeVolume asks for another size of a volume, and tells whether that was refused.
+// resizeVolume changes the storage request of a claim and reports whether the API server refused.
 func (r *Reconciler) resizeVolume(ctx context.Context, s *scope, claim *corev1.PersistentVolumeClaim, size resource.Quantity) (refused bool, err error) {
 	before := claim.DeepCopy()
 	asked := before.Spec.Resources.Requests[corev1.ResourceStorage]
@@ -174,7 +174,7 @@ func (r *Reconciler) resizeVolume(ctx context.Context, s *scope, claim *corev1.P
 	return false, nil
 }
 
-// storageClass reads a StorageClass; nil if there is none of that name.
+// storageClass returns the named StorageClass, or nil if it does not exist.
 func (r *Reconciler) storageClass(ctx context.Context, name string) (*storagev1.StorageClass, error) {
 	if name == "" {
 		return nil, nil
@@ -182,18 +182,17 @@ func (r *Reconciler) storageClass(ctx context.Context, name string) (*storagev1.
 	return find(ctx, r.Reader, &storagev1.StorageClass{}, "", name)
 }
 
-// renewClaims lets a cluster take up a storage class or a size that was corrected
-// before all of its volumes came to be. A claim keeps what it asks for, and so does
-// the claim template of a StatefulSet; both have to be made anew:
+// recreateClaims applies a storage class or size that was corrected before all volumes were provisioned. Neither a
+// claim nor a StatefulSet's claim template can take such a change, so both are recreated:
 //
-//	StatefulSet               then
-//	outdated, never started   delete it with its pods, which have no data yet
+//	StatefulSet               action
+//	outdated, never started   delete it and its pods, which have no data yet
 //	too small for a restore   the same, and delete the empty volumes
-//	none                      delete the claims that never had a volume, before one is made
-//	else                      nothing
+//	none                      delete claims that were never bound, before it is created
+//	otherwise                 nothing
 //
-// The third row also clears away what a deleted KVCluster left behind. It returns
-// true if the StatefulSet must not be written in this pass.
+// The third row also cleans up after a deleted KVCluster. recreateClaims returns true if the StatefulSet must not be
+// written in this pass.
 func (r *Reconciler) renewClaims(ctx context.Context, s *scope) (bool, error) {
 	if set := s.statefulSet; set != nil {
 		switch {
@@ -208,7 +207,7 @@ func (r *Reconciler) renewClaims(ctx context.Context, s *scope) (bool, error) {
 		}
 		err := r.Delete(ctx, set, client.PropagationPolicy(metav1.DeletePropagationBackground), client.Preconditions{UID: &set.UID})
 		if apierrors.IsNotFound(err) || apierrors.IsConflict(err) {
-			return true, nil // the cache is behind
+			return true, nil // the cache is stale
 		}
 		if err != nil {
 			return false, fmt.Errorf("replace StatefulSet %s: %w", set.Name, err)
@@ -221,7 +220,7 @@ func (r *Reconciler) renewClaims(ctx context.Context, s *scope) (bool, error) {
 		if !neverUsed(claim) {
 			continue
 		}
-		// The cache may not know yet of the StatefulSet that just made this claim.
+		// The StatefulSet that just created this claim may not be cached yet.
 		set, err := find(ctx, r.Reader, &appsv1.StatefulSet{}, s.kvc.Namespace, objects.StatefulSetName(s.kvc.Name))
 		if err != nil || set != nil {
 			return false, err

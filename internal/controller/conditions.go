@@ -11,8 +11,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// The reasons of the conditions, besides those of coordinator.Reason and
-// cluster.BackupReason, which are used as they are. docs/operate/conditions.md explains each.
+// Condition reasons. The values of coordinator.Reason and cluster.BackupReason are used as well. All are explained in
+// docs/operate/conditions.md.
 const (
 	reasonAllPartitionsAvailable = "AllPartitionsAvailable"
 	reasonPartitionsUnavailable  = "PartitionsUnavailable"
@@ -57,32 +57,32 @@ const (
 	reasonAsExpected             = "AsExpected"
 )
 
-// situation is all that the conditions are made from.
+// conditionInput holds everything that the conditions are computed from.
 type situation struct {
 	generation int64
 	deleting   bool
 	wanted     int       // spec.nodes
-	replicas   int       // pods that the StatefulSet should have
-	refusals   []refusal // what the operator itself cannot do
-	warnings   []refusal // what will go wrong if nobody does anything
-	locked     bool      // a new cluster's nodes let nobody in yet
+	replicas   int       // desired replicas of the StatefulSet
+	refusals   []refusal // problems that block the operator
+	warnings   []refusal // problems that will occur without intervention
+	locked     bool      // a new cluster does not accept logins yet
 	pods       map[int]*corev1.Pod
 	restart    upkeep
-	growing    []string // volumes that are being made larger, in words
+	growing    []string // descriptions of volume expansions in progress
 	paused     bool
-	// plane is what the coordinator saw; nil when it could not look, and then
-	// planeErr says why.
+	// result is the coordinator's result. It is nil if the coordinator could not run, in which case coordinatorErr says
+	// why.
 	plane    *coordinator.Result
 	planeErr string
-	// electing is true while partitions of a cluster that was available lack a
-	// leader for no longer than an election takes. That is no news.
+	// electing is true while partitions of a previously available cluster have been leaderless for less than
+	// electionGrace. This is not reported as an outage.
 	electing  bool
 	backups   *backupSight // nil without spec.backup
-	restoring *restoring   // nil while no restore is under way
+	restoring *restoring   // nil unless a restore is in progress
 }
 
-// conditions are all conditions of a KVCluster, each always there, but for BackedUp. Times of
-// transition are the caller's.
+// conditions computes the conditions of a KVCluster. All but BackedUp are always present. The caller sets the
+// transition times.
 func conditions(s situation) []metav1.Condition {
 	out := []metav1.Condition{
 		s.available().as(v1alpha1.ConditionAvailable),
@@ -99,7 +99,7 @@ func conditions(s situation) []metav1.Condition {
 	return out
 }
 
-// verdict is a condition without its type.
+// conditionValue is a condition without its type.
 type verdict struct {
 	status          metav1.ConditionStatus
 	reason, message string
@@ -118,12 +118,11 @@ func unknown(reason, format string, args ...any) verdict {
 }
 
 func (v verdict) as(conditionType string) metav1.Condition {
-	// A condition is read by people; the API's bound is 32768.
+	// Keep messages readable. The API allows 32768 bytes.
 	return metav1.Condition{Type: conditionType, Status: v.status, Reason: v.reason, Message: cut(v.message, 1024)}
 }
 
-// available: every partition has a leader that a quorum follows, by the word of
-// these leaders.
+// available computes the Available condition: every partition has a leader that reports a quorum of followers.
 func (s situation) available() verdict {
 	switch p := s.plane; {
 	case s.deleting:
@@ -149,8 +148,8 @@ func (s situation) available() verdict {
 	}
 }
 
-// progressing: the operator works towards the spec, or waits for what will come
-// by itself.
+// progressing computes the Progressing condition: the operator is converging on the spec, or waiting for something that
+// needs no intervention.
 func (s situation) progressing() verdict {
 	p := s.plane
 	obstacles := s.obstacles()
@@ -198,9 +197,8 @@ func (s situation) progressing() verdict {
 	}
 }
 
-// rebalanced: all data is where the ring wants it, and every copy is whole, by
-// fresh and positive evidence. People wait for it before they take the next pod
-// or volume away, so a restart under way makes it False, too.
+// rebalanced computes the Rebalanced condition: fresh reports confirm that every replica is on its assigned node and in
+// sync. Users wait for it before removing the next pod or volume, so a restart in progress also makes it False.
 func (s situation) rebalanced() verdict {
 	p := s.plane
 	switch {
@@ -233,7 +231,7 @@ func (s situation) rebalanced() verdict {
 	case len(s.joining()) > 0:
 		return no(reasonScalingOut, "not yet members: %s", list(s.joining()))
 	case !p.Health.AllFull() && s.restart.settling:
-		// The nodes elect: what was whole a moment ago still is.
+		// An election is in progress. Replicas that were in sync a moment ago still are.
 	case !p.Health.AllAvailable():
 		return unknown(reasonNodesUnreachable, "the replicas of %d of %d partitions are unknown: they have no reachable leader", p.Health.Partitions-p.Health.Available, p.Health.Partitions)
 	case !p.Health.AllFull():

@@ -14,7 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// pod is a pod of the cluster demo.
+// newTestPod returns a ready pod with the given changes applied.
 func pod(name string, change ...func(*corev1.Pod)) *corev1.Pod {
 	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name, UID: "uid-of-" + "x"}, Spec: corev1.PodSpec{NodeName: "worker"}}
 	ready(p)
@@ -49,10 +49,10 @@ func crashing(p *corev1.Pod) {
 
 func stopping(p *corev1.Pod) { p.DeletionTimestamp = &metav1.Time{} }
 
-// noon is when all of this happens.
+// noon is the current time in these tests.
 var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
-// calm is a cluster of three nodes at rest.
+// healthyCluster returns a converged cluster of three nodes.
 func calm() situation {
 	s := situation{generation: 7, restart: upkeep{now: noon}, wanted: 3, replicas: 3, pods: map[int]*corev1.Pod{}, plane: &coordinator.Result{
 		Initialized: true, ClusterID: "c", Epoch: 4, Converged: true,
@@ -66,7 +66,7 @@ func calm() situation {
 	return s
 }
 
-// silent makes a node not answer.
+// withNodeDown makes node i unresponsive.
 func (s situation) silent(i int) situation {
 	s.plane.Members[i].Up = false
 	s.plane.Members[i].Since = noon.Add(-time.Minute)
@@ -92,7 +92,7 @@ func TestEverySituationHasItsConditions(t *testing.T) {
 		in situation
 		// in the order Available, Progressing, Rebalanced, Degraded
 		want [4]string
-		// a text that some message must have
+		// a substring of one of the messages
 		says string
 	}{
 		"at rest": {calm(),

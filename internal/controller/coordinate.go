@@ -21,8 +21,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// coordinate tells the coordinator what is wanted and where the pods are, and
-// lets it make one pass.
+// coordinate gives the coordinator the desired state and the pod addresses, and runs one tick.
 func (r *Reconciler) coordinate(ctx context.Context, s *scope) error {
 	one := r.planes.of(s.kvc)
 	record, err := one.store.Load(ctx)
@@ -35,16 +34,16 @@ func (r *Reconciler) coordinate(ctx context.Context, s *scope) error {
 		ctrl.LoggerFrom(ctx).Error(err, "cannot read the cluster record")
 		return nil
 	}
-	if !s.atRest() { // else there is nobody to ask
+	if !s.atRest() { // a stopped cluster has no nodes to query
 		s.seats = r.seats(ctx, s, record.Map)
 	}
 	spec := coordinatorSpec(s.kvc, s.seats)
-	spec.Settings.RequirePeerTLS = s.peerTLS // which comes into force when all nodes can
+	spec.Settings.RequirePeerTLS = s.peerTLS // takes effect once all nodes support it
 	backups, err := backupSettings(s.kvc.Spec.Backup)
 	if s.kvc.Spec.Backup != nil {
 		backups.Identity, backups.Spec = identityOf(s.kvc), objects.RecordedSettings(&s.kvc.Spec)
 	}
-	if record.Map != nil && (err != nil || !s.podsReachBackups()) { // told by lookAtBackups
+	if record.Map != nil && (err != nil || !s.podsReachBackups()) { // observeBackups reports the problem
 		backups = record.Map.Settings.Backups
 	}
 	spec.Settings.Backups = backups
@@ -70,7 +69,7 @@ func (r *Reconciler) coordinate(ctx context.Context, s *scope) error {
 	switch {
 	case err == nil:
 	case errors.Is(err, context.DeadlineExceeded) && len(result.Members) > 0:
-		// It looked, and some steps are left: they are planned again.
+		// The nodes were observed, but some steps did not run. The next tick plans them again.
 	case errors.Is(err, cluster.ErrConflict) || ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded):
 		s.skipStatus = true
 		return fmt.Errorf("coordinate: %w", err)
@@ -84,16 +83,15 @@ func (r *Reconciler) coordinate(ctx context.Context, s *scope) error {
 	s.judge(one, &result, r.Clock())
 	r.tellStory(s, &result)
 	one.store.remember(result.ClusterID)
-	if record, err := one.store.Load(ctx); err == nil && record.Map != nil { // it was just saved, or read
+	if record, err := one.store.Load(ctx); err == nil && record.Map != nil { // served from the store's cache
 		s.mapRequiresTLS = record.Map.Settings.RequirePeerTLS
 		s.watchRestore(one, record.Map, r.Clock())
 	}
 	return nil
 }
 
-// seats are the places of nodes: as many pods as are wanted, as there are, and
-// as the map has members at, whichever is most. All of them are asked; those
-// from spec.nodes on should leave.
+// memberSlots returns a slot for every ordinal that the spec, the StatefulSet or the cluster map uses. All slots are
+// queried; those at or above spec.nodes should leave.
 func (r *Reconciler) seats(ctx context.Context, s *scope, m *cluster.Map) []coordinator.Seat {
 	n := max(s.wanted(), s.liveReplicas())
 	if m != nil {
@@ -113,8 +111,7 @@ func (r *Reconciler) seats(ctx context.Context, s *scope, m *cluster.Map) []coor
 			continue
 		}
 		seats[i].Replace = pod == replace
-		// The pod's address rather than its name: DNS forgets an old address
-		// only after a while.
+		// Use the pod's IP, because DNS may still return its previous address.
 		if ip := pod.Status.PodIP; ip != "" {
 			seats[i].PeerAddress = net.JoinHostPort(ip, strconv.Itoa(objects.PortPeer))
 		}
@@ -125,14 +122,13 @@ func (r *Reconciler) seats(ctx context.Context, s *scope, m *cluster.Map) []coor
 	return seats
 }
 
-// zone is the zone of the Kubernetes node that a pod runs on, and false when it
-// runs on none or that cannot be told: then the zone known so far stays.
+// zone returns the zone of the Kubernetes node that a pod runs on. It returns false if the pod is unscheduled or the
+// node cannot be read; the caller then keeps the last known zone.
 func (r *Reconciler) zone(ctx context.Context, pod *corev1.Pod) (string, bool) {
 	if pod.Spec.NodeName == "" {
 		return "", false
 	}
-	// The first question waits for the cache to fill, which it never does without
-	// the right to list nodes.
+	// The first read waits for the cache to sync, which never happens without permission to list nodes.
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	node := &metav1.PartialObjectMetadata{}
@@ -144,7 +140,7 @@ func (r *Reconciler) zone(ctx context.Context, pod *corev1.Pod) (string, bool) {
 	return node.Labels[corev1.LabelTopologyZone], true
 }
 
-// layoutOf says which databases are whole.
+// layoutOf converts spec.databases, which selects single-partition or spread databases.
 func layoutOf(databases v1alpha1.DatabaseLayout) ring.Layout {
 	if databases == v1alpha1.DatabasesWhole {
 		return ring.Whole
@@ -152,8 +148,8 @@ func layoutOf(databases v1alpha1.DatabaseLayout) ring.Layout {
 	return ring.Spread
 }
 
-// coordinatorSpec translates the spec. Values that are not set, which the API
-// server does not let through, get the defaults of the schema.
+// coordinatorSpec converts the KVCluster's spec. Unset values get the schema's defaults, although the API server
+// normally fills them in.
 func coordinatorSpec(kvc *v1alpha1.KVCluster, seats []coordinator.Seat) coordinator.Spec {
 	spec := kvc.Spec
 	settings := cluster.DefaultSettings()

@@ -19,12 +19,12 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/objects"
 )
 
-// leastPassword is the shortest password in characters. Nodes keep plain SHA-256 hashes, which
-// protect only what nobody can guess.
+// minPasswordLength is the minimum length of a password in characters. Nodes store unsalted SHA-256 hashes, which
+// protect only passwords that are hard to guess.
 const leastPassword = 16
 
-// hashes turns the passwords of a Secret into rules, the newest last, as nodes take them (access.User.IsOld). lineBreak tells that one
-// ends in a line break, which does not count: echo makes it, and nobody sees it.
+// passwordRules converts the passwords of a Secret to ACL rules, newest last as nodes expect (see access.User.IsOld). A
+// trailing newline, which echo adds unnoticed, is stripped and reported in trailingNewline.
 func hashes(secret *corev1.Secret) (rules []string, lineBreak bool, err error) {
 	for _, key := range []string{objects.PreviousPasswordKey, objects.PasswordKey} {
 		content := string(secret.Data[key])
@@ -44,7 +44,7 @@ func hashes(secret *corev1.Secret) (rules []string, lineBreak bool, err error) {
 	return rules, lineBreak, nil
 }
 
-// credentials are all that an application needs to log in as a user.
+// credentials returns the Secret data that an application needs to log in as user.
 func (r *Reconciler) credentials(ctx context.Context, kvc *v1alpha1.KVCluster, user, password string) (map[string][]byte, error) {
 	var authority []byte
 	if kvc.Spec.TLS != nil {
@@ -59,8 +59,8 @@ func (r *Reconciler) credentials(ctx context.Context, kvc *v1alpha1.KVCluster, u
 	return objects.Credentials(kvc, user, password, authority), nil
 }
 
-// followPassword brings what else is in a Secret that the operator made in line with the
-// password, which people change: the URI has it, too.
+// syncDerivedCredentials updates the other keys of an operator-created Secret, such as the URI, after a user has
+// changed the password in it.
 func (r *Reconciler) followPassword(ctx context.Context, owner client.Object, kvc *v1alpha1.KVCluster, user string, secret *corev1.Secret) error {
 	if !r.ManageSecrets || secret.Labels[objects.LabelManagedBy] != objects.Manager || !metav1.IsControlledBy(secret, owner) {
 		return nil

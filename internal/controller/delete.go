@@ -16,19 +16,18 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/objects"
 )
 
-// delete cleans up behind a KVCluster that is being deleted:
+// delete finalizes a KVCluster that is being deleted:
 //
-//	storage.whenDeleted   volumes                   record
-//	Retain                stay                      stays
-//	Delete                deleted when their pods   deleted
-//	                      are gone
-//	Delete, and the last  stay                      stays
+//	storage.whenDeleted    volumes                   record
+//	Retain                 kept                      kept
+//	Delete                 deleted once their pods   deleted
+//	                       are gone
+//	Delete, but the final  kept                      kept
 //	backup failed
 //
-// Volumes and record stay or go together: a KVCluster of the same name takes
-// both up again, and a record without volumes would keep it from starting. The
-// StatefulSet goes first, so that nothing makes new volumes; Services and the
-// like go with their owner.
+// Volumes and record are kept or deleted together: a KVCluster with the same name reuses both, and a record without
+// volumes would prevent it from starting. The StatefulSet is deleted first so that it creates no new volumes. Services
+// and other dependents are garbage collected.
 func (r *Reconciler) delete(ctx context.Context, s *scope) error {
 	if !controllerutil.ContainsFinalizer(s.kvc, finalizer) {
 		r.planes.stop(s.key())
@@ -60,7 +59,7 @@ func (r *Reconciler) delete(ctx context.Context, s *scope) error {
 			}
 		}
 		s.requeueAfter = time.Second
-		return nil // its end wakes us
+		return nil // its deletion triggers another pass
 	}
 	if err := r.releaseDependents(ctx, s, record); err != nil {
 		return err
@@ -85,8 +84,7 @@ func (r *Reconciler) delete(ctx context.Context, s *scope) error {
 	return nil
 }
 
-// deleteData deletes volumes and record. Claims that a pod still uses go when
-// the pod does.
+// deleteData deletes the volume claims and the record. Kubernetes keeps a claim until its pod is gone.
 func (r *Reconciler) deleteData(ctx context.Context, s *scope, record *corev1.ConfigMap) error {
 	for _, claim := range s.claims {
 		if claim.DeletionTimestamp != nil {
@@ -106,7 +104,8 @@ func (r *Reconciler) deleteData(ctx context.Context, s *scope, record *corev1.Co
 	return nil
 }
 
-// keepRecord makes sure that the record and the password outlive the KVCluster. Usually prepareForDeletion has done that.
+// keepRecord ensures that the record and the password outlive the KVCluster. Usually prepareForDeletion has already
+// done so.
 func (r *Reconciler) keepRecord(ctx context.Context, s *scope, record *corev1.ConfigMap) error {
 	if record == nil {
 		return nil
@@ -128,7 +127,7 @@ func (r *Reconciler) keepRecord(ctx context.Context, s *scope, record *corev1.Co
 	return nil
 }
 
-// record reads the record's ConfigMap if it is this cluster's; nil without one.
+// record returns the cluster's record ConfigMap, or nil if it is missing or has another owner.
 func (r *Reconciler) record(ctx context.Context, s *scope) (*corev1.ConfigMap, error) {
 	var cm corev1.ConfigMap
 	err := r.Reader.Get(ctx, types.NamespacedName{Namespace: s.kvc.Namespace, Name: objects.RecordName(s.kvc.Name)}, &cm)

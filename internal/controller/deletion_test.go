@@ -23,8 +23,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// deleteInForeground deletes the KVCluster and plays a garbage collector that is faster than the operator: dependents with another
-// owner lose their reference to the KVCluster, and the others are deleted.
+// deleteInForeground deletes the KVCluster and simulates a garbage collector that runs before the operator: dependents
+// with another owner lose their reference to the KVCluster, and the others are deleted.
 func (b *bench) deleteInForeground(ctx context.Context) {
 	GinkgoHelper()
 	b.stopOperator()
@@ -159,7 +159,7 @@ var _ = Describe("Deletion", func() {
 			}
 			return names
 		}
-		b.stopOperator() // the next one asks the nodes at once
+		b.stopOperator() // a new operator queries the nodes immediately
 		b.startOperator()
 		Eventually(live).Should(HaveLen(3))
 		Expect(api.DeleteAllOf(ctx, &v1alpha1.KVBackup{}, client.InNamespace(b.ns))).To(Succeed())
@@ -179,7 +179,7 @@ func TestPruningSparesTheLastBackups(t *testing.T) {
 		{Name: "damaged", Taken: 9, Damage: "an object is missing"}, {Name: "incomplete", Taken: 8, Incomplete: true},
 		{Name: "d", Taken: 4}, {Name: "c", Taken: 3}, {Name: "b", Taken: 2}, {Name: "a", Taken: 1},
 	}}}
-	for deleted, want := range map[string]string{ // a capital letter: with the annotation
+	for deleted, want := range map[string]string{ // uppercase: deletion is forced by the annotation
 		"a": "", "ab": "", "Da": "", "abc": "would leave 1 good", "ABc": "would leave 1 good",
 		"d": "the newest backup, d", "abcd": "the newest backup, d", "Dc": "the newest backup, c",
 	} {

@@ -13,20 +13,20 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// door is the way to ask the nodes of a KVCluster for something, such as other users or a backup,
-// as its last pass left it. It does not change.
+// nodeClient sends admin requests, such as user changes and backups, to the nodes that a KVCluster had in its last
+// pass. It is immutable.
 type door struct {
 	clusterID string
-	guarded   bool // who is asked has proved to be a node of this cluster, and nobody listens
+	guarded   bool // connections are authenticated and encrypted with peer TLS
 	seats     []coordinator.Seat
 	dial      func(coordinator.Seat) cluster.Admin
-	patience  time.Duration // that one node gets; 0: doorTimeout
+	patience  time.Duration // per node; 0 means nodeCallTimeout
 }
 
-// backupTimeout is what a node gets that has to look into a bucket first.
+// backupTimeout is the per-node timeout of requests that access a bucket.
 const backupTimeout = 10 * time.Second
 
-// toBucket is the way for questions that take a look into a bucket.
+// withBackupTimeout returns a copy of the client for requests that access a bucket.
 func (d *door) toBucket() *door {
 	if d == nil {
 		return nil
@@ -36,7 +36,7 @@ func (d *door) toBucket() *door {
 	return &far
 }
 
-// openDoor returns the way to the nodes that answer; nil while there is none.
+// newNodeClient returns a client for the nodes that are up, or nil if the cluster is not known to be initialized.
 func (s *scope) openDoor(one *plane) *door {
 	if s.plane == nil || !s.plane.Initialized {
 		return nil
@@ -53,7 +53,7 @@ func (s *scope) openDoor(one *plane) *door {
 	return d
 }
 
-// door returns the way to the nodes of a KVCluster; nil while there is none.
+// nodeClient returns the node client of a KVCluster, or nil if it has none yet.
 func (p *planes) door(key types.NamespacedName) *door {
 	if one := p.get(key); one != nil {
 		return one.door.Load()
@@ -61,15 +61,14 @@ func (p *planes) door(key types.NamespacedName) *door {
 	return nil
 }
 
-// get returns the plane of a KVCluster; nil if there is none.
+// get returns the runner of a KVCluster, or nil.
 func (p *planes) get(key types.NamespacedName) *plane {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.byName[key]
 }
 
-// doorTimeout bounds how long one node may take, also for a change that comes into force
-// everywhere.
+// nodeCallTimeout bounds a request to one node, including a change that must be applied cluster-wide.
 const doorTimeout = 4 * time.Second
 
 var (
@@ -77,8 +76,8 @@ var (
 	errUnguarded = errors.New("TLS between nodes is not enabled yet")
 )
 
-// ask has one node after the other do something until one has an answer. What has hashes in it
-// is secret, and goes to nobody who has not proved to be a node.
+// callAnyNode calls do on each node in turn until it succeeds or fails permanently. A sensitive request, one that
+// contains password hashes, is only sent over peer TLS.
 func ask[Node, Answer any](ctx context.Context, r *Reconciler, namespace string, d *door, secret bool, do func(context.Context, Node) (Answer, error)) (answer Answer, err error) {
 	switch {
 	case d == nil || len(d.seats) == 0:
@@ -108,7 +107,7 @@ func ask[Node, Answer any](ctx context.Context, r *Reconciler, namespace string,
 	return answer, err
 }
 
-// final tells whether another node would say the same.
+// isPermanent reports whether any other node would return the same error.
 func final(err error) bool {
 	_, ofBackups := errors.AsType[*cluster.BackupProblem](err)
 	return ofBackups || errors.Is(err, cluster.ErrInvalid) || errors.Is(err, cluster.ErrConflict)

@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// tellStory makes events of the turning points that the coordinator reports.
+// recordCoordinatorEvents emits the coordinator's events as Kubernetes events.
 func (r *Reconciler) tellStory(s *scope, plane *coordinator.Result) {
 	for _, e := range plane.Events {
 		eventType := corev1.EventTypeNormal
@@ -22,7 +22,7 @@ func (r *Reconciler) tellStory(s *scope, plane *coordinator.Result) {
 	}
 }
 
-// tellTransitions makes events of conditions that changed.
+// recordTransitions emits an event for each condition that changed.
 func (r *Reconciler) tellTransitions(s *scope, before, after []metav1.Condition) {
 	good := map[string]metav1.ConditionStatus{
 		v1alpha1.ConditionAvailable: metav1.ConditionTrue, v1alpha1.ConditionRebalanced: metav1.ConditionTrue,
@@ -37,7 +37,7 @@ func (r *Reconciler) tellTransitions(s *scope, before, after []metav1.Condition)
 		}
 		planned := c.Reason == reasonStarting || c.Reason == string(coordinator.ReasonRestoring) || c.Reason == reasonFirstBackup || c.Reason == reasonStopped || c.Reason == reasonDeleting
 		if was != nil && was.Status == c.Status && c.Status == wanted || planned && c.Type != v1alpha1.ConditionAvailable {
-			continue // still as it should be, or told by another condition
+			continue // still healthy, or covered by another condition
 		}
 		eventType := corev1.EventTypeNormal
 		if c.Status != wanted && !planned && (c.Type != v1alpha1.ConditionRebalanced || c.Status == metav1.ConditionUnknown) {
@@ -47,8 +47,8 @@ func (r *Reconciler) tellTransitions(s *scope, before, after []metav1.Condition)
 	}
 }
 
-// event tells the story of the KVCluster.
+// event emits an event on the KVCluster.
 func (r *Reconciler) event(s *scope, eventType, reason, action, format string, args ...any) {
-	// 1024 bytes are the API's bound.
+	// The API limits the message to 1024 bytes.
 	r.Events.Eventf(s.kvc, nil, eventType, reason, action, "%s", cut(fmt.Sprintf(format, args...), 1024))
 }

@@ -9,17 +9,17 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// fakeBackups is the place of the backups, and who makes them.
+// fakeBackups simulates a backup location and the nodes' backup manager.
 type fakeBackups struct {
 	made     []cluster.Backup
-	running  *cluster.BackupProgress    // one is being made until somebody says that it is whole
-	problem  *cluster.BackupProblem     // of whatever has to do with the place
-	looked   cluster.Millis             // when it was last read; nodes go on telling what they saw then
-	settings map[string]cluster.Backups // what backups record, by cluster ID
+	running  *cluster.BackupProgress    // runs until the test calls addComplete
+	problem  *cluster.BackupProblem     // fails every access to the location
+	looked   cluster.Millis             // last successful scan; still reported after a failure
+	settings map[string]cluster.Backups // the settings that backups record, by cluster ID
 	slow     int                        // number of searches that time out
 }
 
-// whole adds a backup to the place.
+// addComplete adds a complete backup and ends any running one.
 func (p *fakeBackups) whole(clusterID, name string) {
 	p.running = nil
 	p.made = append(p.made, cluster.Backup{
@@ -35,17 +35,17 @@ func (p *fakeBackups) names() (out []string) {
 	return out
 }
 
-// place reads or changes the place of the backups.
+// withBackups calls change with the backup state locked.
 func (k *fakeKube) place(change func(p *fakeBackups)) {
 	k.inside(func(k *fakeKube) { change(&k.backups) })
 }
 
 var _ cluster.BackupAdmin = (*guardedNode)(nil)
 
-// visit is what every call about backups begins with.
+// backupCall checks that the node is reachable and accepts the operator, then calls do with the backup state locked.
 func (n *guardedNode) visit(ctx context.Context, do func(p *fakeBackups, clusterID string) error) error {
 	status, err := n.Admin.Status(ctx)
-	if err != nil { // it is stopped, or cut off
+	if err != nil { // the node is stopped or partitioned
 		return err
 	}
 	if _, err := n.guard(ctx); err != nil {
@@ -160,7 +160,7 @@ func (n *guardedNode) ListLocation(ctx context.Context, _ cluster.ListLocation) 
 	})
 }
 
-// sources are the clusters that have backups, the most recent first.
+// sources returns the clusters that have backups, most recent first.
 func (p *fakeBackups) sources() (out []cluster.BackupSource) {
 	for _, b := range slices.Backward(p.made) {
 		if !slices.ContainsFunc(out, func(s cluster.BackupSource) bool { return s.ClusterID == b.ClusterID }) {

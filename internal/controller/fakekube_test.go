@@ -30,30 +30,29 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator/coordtest"
 )
 
-// fakeKube plays what an API server alone does not have, for one namespace: the
-// StatefulSet controller, the scheduler, the kubelet, the volume provisioner and
-// the disruption controller. A pod that runs is a simulated node.
+// fakeKube simulates, for one namespace, the components that a bare API server lacks: the StatefulSet controller, the
+// scheduler, the kubelet, the volume provisioner and the disruption controller. Each running pod is a simulated node.
 type fakeKube struct {
 	ns   string
 	data *coordtest.Cluster
 
 	mu            sync.Mutex
-	unschedulable map[string]bool // pods that find no place
+	unschedulable map[string]bool // pods that cannot be scheduled
 	badImages     map[string]bool // images that cannot be pulled
-	quota         string          // why no pod is admitted; empty when they are
+	quota         string          // if set, pod creation fails with this message
 	restarts      []string        // pods that were stopped, in order
-	mostStopped   int             // most pods that were not ready at a time, since watchReady
+	mostStopped   int             // peak number of unready pods while watching is set
 	watching      bool
 
-	nodesMu     sync.Mutex                // guards all below
-	nodes       map[string]corev1.PodSpec // of the pods that run
-	users       *access.Users             // that the nodes know
+	nodesMu     sync.Mutex                // guards the fields below
+	nodes       map[string]corev1.PodSpec // specs of the running pods
+	users       *access.Users             // the nodes' user list
 	maps        map[string]cluster.Settings
 	backups     fakeBackups
-	batchFormat int // that the nodes report at least
+	batchFormat int // minimum format that the nodes report
 }
 
-// zones are those of the Kubernetes nodes worker-0, worker-1 and worker-2.
+// zones holds the zones of the Kubernetes nodes worker-0, worker-1 and worker-2.
 var zones = []string{"zone-a", "zone-b", "zone-c"}
 
 func workerOf(ordinal int) string { return fmt.Sprintf("worker-%d", ordinal%len(zones)) }
@@ -63,7 +62,7 @@ func newFakeKube(ns string) *fakeKube {
 		nodes: map[string]corev1.PodSpec{}, users: access.Open(), maps: map[string]cluster.Settings{}}
 }
 
-// run plays until ctx ends.
+// run runs the simulation until ctx is canceled.
 func (k *fakeKube) run(ctx context.Context) {
 	defer GinkgoRecover()
 	for ctx.Err() == nil {
@@ -121,7 +120,7 @@ func (k *fakeKube) step(ctx context.Context) error {
 	return nil
 }
 
-// statefulSet makes and deletes pods, as with parallel pod management.
+// statefulSet creates and deletes pods, as with parallel pod management.
 func (k *fakeKube) statefulSet(ctx context.Context, sts *appsv1.StatefulSet, pods []corev1.Pod, claims []corev1.PersistentVolumeClaim, ready int) error {
 	have := map[string]bool{}
 	for i := range pods {
@@ -190,7 +189,7 @@ func (k *fakeKube) makePod(ctx context.Context, sts *appsv1.StatefulSet, ordinal
 	return api.Create(ctx, pod)
 }
 
-// refuse says that a pod is not admitted, as the StatefulSet controller does.
+// recordFailedCreate emits the StatefulSet controller's event for a rejected pod.
 func (k *fakeKube) refuse(ctx context.Context, sts *appsv1.StatefulSet, ordinal int) error {
 	pod, now := objects.PodName(sts.Name, ordinal), metav1.Now()
 	return client.IgnoreAlreadyExists(api.Create(ctx, &corev1.Event{
@@ -201,8 +200,8 @@ func (k *fakeKube) refuse(ctx context.Context, sts *appsv1.StatefulSet, ordinal 
 	}))
 }
 
-// kubelet brings one pod a step on and tells whether it is ready. It also
-// schedules, and collects pods whose StatefulSet is gone.
+// kubelet advances a pod by one step and reports whether it is ready. It also schedules pods and deletes those whose
+// StatefulSet is gone.
 func (k *fakeKube) kubelet(ctx context.Context, pod *corev1.Pod, sets []appsv1.StatefulSet) (bool, error) {
 	ownerGone := !slices.ContainsFunc(sets, func(s appsv1.StatefulSet) bool { return s.UID == metav1.GetControllerOf(pod).UID })
 	switch {
@@ -231,7 +230,7 @@ func (k *fakeKube) kubelet(ctx context.Context, pod *corev1.Pod, sets []appsv1.S
 	status, err := k.data.Dial(coordinator.Seat{Name: pod.Name}).Status(ctx)
 	ready := err == nil && status.ClusterID != ""
 	if errors.Is(err, context.DeadlineExceeded) {
-		ready = podReady(pod) // the operator is cut off, not the kubelet
+		ready = podReady(pod) // only the operator is partitioned, not the kubelet
 	}
 	return ready, k.podStatus(ctx, pod, corev1.PodStatus{
 		Phase: corev1.PodRunning, PodIP: "10.0.0.1", PodIPs: []corev1.PodIP{{IP: "10.0.0.1"}},
@@ -257,8 +256,8 @@ func (k *fakeKube) podStatus(ctx context.Context, pod *corev1.Pod, status corev1
 	return api.Status().Update(ctx, pod)
 }
 
-// volume binds claims of scheduled pods, grows them when asked, and deletes them
-// with their data when nothing uses them.
+// volume binds the claims of scheduled pods, expands them on request, and removes deleted claims and their data once no
+// pod uses them.
 func (k *fakeKube) volume(ctx context.Context, claim *corev1.PersistentVolumeClaim, pods []corev1.Pod) error {
 	i := slices.IndexFunc(pods, func(p corev1.Pod) bool { return "data-"+p.Name == claim.Name })
 	switch {
@@ -291,7 +290,7 @@ func (k *fakeKube) budget(ctx context.Context, b *policyv1.PodDisruptionBudget, 
 	return api.Status().Update(ctx, b)
 }
 
-// set changes how the fake behaves.
+// set calls change with k.mu held.
 func (k *fakeKube) set(change func(k *fakeKube)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -14,21 +14,20 @@ import (
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
-// oldImage is one whose nodes know neither TLS between them nor logins nor backups.
+// oldImage is an image without support for peer TLS, logins or backups.
 const oldImage = "ringkv:old"
 
-// guardedNode adds to a simulated node what the settings of its pod make of it: who may come
-// to its peer port, and who may use the cluster.
+// fakeNode adds peer TLS and user management to a simulated node, according to the settings of its pod.
 type guardedNode struct {
 	cluster.Admin
 	kube  *fakeKube
 	pod   string
-	peers *Peers // as the operator comes
+	peers *Peers // how the operator connects
 }
 
 var errRefused = errors.New("this port needs a certificate of the cluster")
 
-// guard returns how the node's peer port is guarded, or an error for who may not come in.
+// checkPeerTLS returns the node's peer TLS status, or an error if the operator could not connect.
 func (n *guardedNode) guard(ctx context.Context) (cluster.PeerTLSStatus, error) {
 	var spec corev1.PodSpec
 	var settings cluster.Settings
@@ -113,14 +112,14 @@ func (n *guardedNode) ChangeUsers(ctx context.Context, c cluster.ChangeUsers) (s
 	return status, err
 }
 
-// inside reads or changes what the nodes know.
+// withNodeState calls change with k.nodesMu held.
 func (k *fakeKube) inside(change func(k *fakeKube)) {
 	k.nodesMu.Lock()
 	defer k.nodesMu.Unlock()
 	change(k)
 }
 
-// login tells whether the nodes let somebody in.
+// login reports whether the nodes accept the credentials.
 func (k *fakeKube) login(name, password string) (ok bool) {
 	k.inside(func(k *fakeKube) { _, ok = k.users.Login(name, password) })
 	return ok
@@ -128,7 +127,7 @@ func (k *fakeKube) login(name, password string) (ok bool) {
 
 var _ cluster.UserAdmin = (*guardedNode)(nil)
 
-// environment is what a pod is told by it.
+// environment returns the environment variables of a pod's kvnode container.
 func environment(pod *corev1.Pod) map[string]string {
 	out := map[string]string{}
 	for _, c := range pod.Spec.Containers {

@@ -11,15 +11,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// refusal is something that is wrong: a fault, or a wish that is not granted. As an error it is
-// one that a user can mend.
+// finding describes a problem: a fault, or a part of the spec that cannot be honored. As an error, it marks a failure
+// that the user can fix.
 type refusal struct{ reason, message string }
 
 func (r refusal) Error() string { return r.message }
 
-// severity is the order in which people should hear of what is wrong, the worst
-// first. What is not named here is a wish that is not granted: it harms nobody, and
-// comes last.
+// severity lists reasons from most to least severe. Reasons not listed describe a part of the spec that cannot be
+// honored; they cause no harm and sort last.
 var severity = []string{
 	string(coordinator.ReasonDataLost),
 	string(coordinator.ReasonQuorumLost),
@@ -54,8 +53,8 @@ func worstFirst(findings []refusal) []refusal {
 	return findings
 }
 
-// inWords is the message of the worst finding, and then what else there is, so that
-// none hides another.
+// summarizeFindings returns the message of the first finding followed by shortened messages of the rest, so that none
+// is hidden.
 func inWords(findings []refusal) string {
 	if len(findings) == 1 {
 		return findings[0].message
@@ -73,7 +72,7 @@ func inWords(findings []refusal) string {
 	return b.String()
 }
 
-// cut shortens a message to so many bytes.
+// truncate shortens a message to at most maxLen bytes.
 func cut(message string, longest int) string {
 	if len(message) <= longest {
 		return message
@@ -81,8 +80,7 @@ func cut(message string, longest int) string {
 	return strings.ToValidUTF8(message[:longest-3], "") + "..."
 }
 
-// degraded: something is wrong that does not go away by finishing what is under
-// way.
+// degraded computes the Degraded condition: there is a problem that the work in progress will not resolve.
 func (s situation) degraded() verdict {
 	switch {
 	case s.deleting:
@@ -107,7 +105,7 @@ func (s situation) degraded() verdict {
 	return no(reasonAsExpected, "no problems found")
 }
 
-// findings are all that is wrong, the worst first.
+// findings returns all problems, most severe first.
 func (s situation) findings() []refusal {
 	found := append(s.obstacles(), s.warnings...)
 	add := func(reason, message string) { found = append(found, refusal{reason, message}) }
@@ -137,14 +135,12 @@ func (s situation) findings() []refusal {
 	return worstFirst(found)
 }
 
-// obstacles are what keeps the operator from doing what the spec asks, the worst
-// first.
+// obstacles returns the problems that keep the operator from converging on the spec, most severe first.
 func (s situation) obstacles() []refusal {
 	return worstFirst(append(slices.Clone(s.refusals), s.stuck()...))
 }
 
-// stuck is what stands in the coordinator's way and does not go away by waiting,
-// the worst first.
+// coordinatorBlockers returns the problems that block the coordinator and do not resolve by waiting, most severe first.
 func (s situation) stuck() (out []refusal) {
 	if s.plane == nil {
 		return nil
@@ -163,8 +159,7 @@ func (s situation) stuck() (out []refusal) {
 	return worstFirst(out)
 }
 
-// unexpectedlyLost are the seats whose volume is lost, those aside that the operator
-// replaced on purpose.
+// unexpectedlyLost returns the members whose volume is lost, except those that the operator replaced on purpose.
 func (s situation) unexpectedlyLost() (out []string) {
 	for _, m := range s.plane.Members {
 		if m.State == cluster.MemberLost && !s.restart.replaced[m.Node] {

@@ -11,11 +11,11 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/objects"
 )
 
-// decideGuard sets what the pods should be guarded by: see peertls.go.
+// decideSecurity chooses the security settings of the pods. See peertls.go.
 func (r *Reconciler) decideGuard(_ context.Context, s *scope) error {
 	live := s.liveGuard()
 	if s.statefulSet != nil && s.before.PeerTLS.Default == "" {
-		s.guard = live // what was there before must be remembered before it changes
+		s.guard = live // record the current state in the status before changing it
 		s.unsettled = true
 		return nil
 	}
@@ -57,14 +57,13 @@ func (r *Reconciler) nextGuard(s *scope, live *objects.Guard) *objects.Guard {
 	case s.before.PeerTLS.Mode == v1alpha1.PeerTLSRequired:
 		next.RequirePeerTLS = true
 	case s.statefulSet == nil:
-		// Of another image it is not known yet whether it knows TLS. If it does, the map
-		// requires it as soon as all nodes have answered.
+		// Another image may not support TLS. If it does, the map requires TLS as soon as all nodes have responded.
 		next.RequirePeerTLS = image == r.DefaultImage
 	case live != nil:
 		next.RequirePeerTLS = live.RequirePeerTLS && image == templateImage(s.statefulSet)
 	}
 	if access := s.kvc.Spec.Access; access != nil {
-		// Nodes that serve go on without a login until they know the users.
+		// Running nodes keep serving without a login until they have received the users.
 		begun := s.statefulSet == nil || live != nil && live.RequireLogin || s.access.Mode == v1alpha1.AccessRequired
 		next.RequireLogin = access.Mode == v1alpha1.AccessRequired && begun
 		next.MetricsLogin = access.Metrics == v1alpha1.AccessRequired
@@ -72,7 +71,7 @@ func (r *Reconciler) nextGuard(s *scope, live *objects.Guard) *objects.Guard {
 	return next
 }
 
-// peerTLSMode is how the port between the nodes is guarded by now.
+// peerTLSMode returns the TLS mode currently in effect on the peer port.
 func (s *scope) peerTLSMode() v1alpha1.PeerTLSMode {
 	switch {
 	case !s.peerTLS && s.liveGuard() == nil:
@@ -85,7 +84,7 @@ func (s *scope) peerTLSMode() v1alpha1.PeerTLSMode {
 	return v1alpha1.PeerTLSSwitching
 }
 
-// allRequireTLS tells whether the nodes of all pods serve nobody without a certificate.
+// allRequireTLS reports whether the node of every pod rejects peers without a certificate.
 func (s *scope) allRequireTLS() bool {
 	for _, pod := range s.pods {
 		if n, ok := s.heard[pod.Name]; !ok || !n.PeerTLS.Required {
@@ -95,9 +94,9 @@ func (s *scope) allRequireTLS() bool {
 	return len(s.pods) > 0
 }
 
-// peerTLSStatus is what the status says of it.
+// peerTLSStatus builds status.peerTLS.
 func (r *Reconciler) peerTLSStatus(s *scope) v1alpha1.PeerTLSStatus {
-	if s.heard == nil { // this pass did not get to see what there is
+	if s.heard == nil { // the pass ended before observing the nodes
 		return s.before.PeerTLS
 	}
 	out := v1alpha1.PeerTLSStatus{Default: r.defaultPeerTLS(s), Mode: s.peerTLSMode()}
@@ -118,20 +117,20 @@ func (s *scope) podNames() (out []string) {
 	return out
 }
 
-// tellOldImage says that the spec asks for what the nodes' build does not know. Who asked for
-// nothing is not bothered.
+// reportOldImage records a finding if the image does not support spec.access or spec.peerTLS. It reports nothing if
+// neither is set.
 func (r *Reconciler) tellOldImage(s *scope, live *objects.Guard) {
 	problem := ""
 	if live != nil && s.noPeerCertificate == "" && (s.kvc.Spec.Access != nil || s.kvc.Spec.PeerTLS != nil) {
 		problem = s.oldImage()
 	}
-	// What a node said before its pod was replaced may still be heard for a moment.
+	// A node's cached status may briefly outlive the replacement of its pod.
 	if r.planes.of(s.kvc).lasting.since("old image", problem != "", r.Clock()) >= podGrace {
 		s.refuse(reasonImageTooOld, problem)
 	}
 }
 
-// oldImage says what the nodes' image does not know; empty if it knows all.
+// oldImageProblem describes the security features that the image lacks, or returns "" if it lacks none.
 func (s *scope) oldImage() string {
 	image := templateImage(s.statefulSet)
 	for _, name := range s.podNames() {

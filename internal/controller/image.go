@@ -8,22 +8,21 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/objects"
 )
 
-// image is what the nodes should run.
+// image returns the image that the nodes should run.
 func (r *Reconciler) image(s *scope) string {
 	return cmp.Or(s.kvc.Spec.Image, r.fallbackImage(s))
 }
 
-// fallbackImage is what the nodes run while the spec names no image. It walks this
-// table, from the top:
+// fallbackImage returns the image to use when spec.image is empty. The first matching row applies:
 //
-//	all nodes run the StatefulSet's template and are whole   its image
-//	the status remembers one                                 that
-//	the spec names none, and there is a StatefulSet          its image
-//	there is no StatefulSet                                  what the nodes ran, or the operator's default
-//	else                                                     not known yet, empty
+//	all nodes run the StatefulSet's template and are in sync   its image
+//	the status records a fallback image                        that image
+//	spec.image is empty and a StatefulSet exists               its image
+//	no StatefulSet exists                                      the last image, or the operator's default
+//	otherwise                                                  "" (not known yet)
 //
-// An image that cannot be pulled or does not start is never one to fall back on, and
-// a newer operator with another default changes nothing.
+// Thus an image that cannot be pulled or does not start never becomes the fallback, and upgrading to an operator with
+// another default changes nothing.
 func (r *Reconciler) fallbackImage(s *scope) string {
 	if proven := s.provenImage(); proven != "" {
 		return proven
@@ -31,7 +30,7 @@ func (r *Reconciler) fallbackImage(s *scope) string {
 	switch remembered := s.before.FallbackImage; {
 	case remembered != "":
 		return remembered
-	case s.pods == nil: // this pass did not get to see what there is
+	case s.pods == nil: // the pass ended before observing the pods
 		return ""
 	case s.statefulSet == nil:
 		return cmp.Or(s.before.Image, r.DefaultImage)
@@ -41,8 +40,8 @@ func (r *Reconciler) fallbackImage(s *scope) string {
 	return ""
 }
 
-// provenImage is the image of the StatefulSet if all nodes run it, are ready and have
-// all of their data; else it is empty.
+// provenImage returns the StatefulSet's image if all nodes run it, are ready and have all their data. Otherwise it
+// returns "".
 func (s *scope) provenImage() string {
 	set := s.statefulSet
 	if set == nil || set.Status.ObservedGeneration < set.Generation || set.Status.UpdateRevision == "" ||

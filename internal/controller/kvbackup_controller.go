@@ -33,16 +33,16 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// backupReconciler keeps the KVBackups of a KVCluster and the backups in its place alike. A
-// request names the KVCluster, which may be gone.
+// backupReconciler keeps the KVBackups of a KVCluster in sync with the backups in its backup location. Requests name
+// the KVCluster, which may no longer exist.
 type backupReconciler struct {
 	*Reconciler
 
 	mu    sync.Mutex
-	tried map[types.UID]time.Time // when a backup was last asked for, by KVBackup
+	tried map[types.UID]time.Time // time of the last backup request, by KVBackup
 }
 
-// Reconcile makes one pass over the KVBackups of one KVCluster.
+// Reconcile reconciles all KVBackups of one KVCluster.
 func (r *backupReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	kvc, err := find(ctx, r, &v1alpha1.KVCluster{}, req.Namespace, req.Name)
 	if err != nil {
@@ -70,7 +70,7 @@ func (r *backupReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctr
 		shown[backupOf(b)] = true
 		again, err := r.bring(ctx, b, facts)
 		if err == nil && b.Labels[objects.LabelManagedBy] == objects.Manager {
-			err = r.preventPruning(ctx, b) // earlier releases created it without
+			err = r.preventPruning(ctx, b) // earlier releases did not set the annotations
 		}
 		failures = append(failures, err)
 		result.RequeueAfter = sooner(result.RequeueAfter, again)
@@ -88,7 +88,7 @@ func (r *backupReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctr
 	return result, nil
 }
 
-// showOthers makes a KVBackup for every whole backup in the place that has none.
+// createMissingKVBackups creates a KVBackup for every complete backup that has none.
 func (r *backupReconciler) showOthers(ctx context.Context, f backupFacts, shown map[string]bool) error {
 	if one := r.planes.get(client.ObjectKeyFromObject(f.kvc)); one == nil || f.status == nil || one.backups.doubts(f.status.Looked) {
 		return nil
@@ -108,19 +108,20 @@ func (r *backupReconciler) showOthers(ctx context.Context, f backupFacts, shown 
 	return errors.Join(failures...)
 }
 
-// backupOf is the name of the backup that a KVBackup stands for.
+// backupOf returns the name of the backup that a KVBackup represents.
 func backupOf(b *v1alpha1.KVBackup) string { return cmp.Or(b.Spec.Backup, b.Name) }
 
-// backupFacts are what decides over the KVBackups of a KVCluster.
+// backupState is the input to decisions about the KVBackups of one KVCluster.
 type backupFacts struct {
-	kvc *v1alpha1.KVCluster // nil if there is nobody to make backups: why says so
+	kvc *v1alpha1.KVCluster // nil if the cluster is gone or has no spec.backup; see why
 	why refusal
-	// status is what the nodes say of the place of spec.backup; nil if they do not: why.
+	// status is the nodes' view of the location in spec.backup. If it is nil, why gives the reason.
 	status  *cluster.BackupsStatus
 	pruning pruning
 }
 
-// facts asks the nodes of a KVCluster, if there are any. The error is theirs, and in the facts.
+// observeState fetches the backup status from the nodes of kvc, which may be nil. A failure is both returned and
+// described in the state.
 func (r *backupReconciler) facts(ctx context.Context, kvc *v1alpha1.KVCluster) (backupFacts, error) {
 	switch {
 	case kvc == nil || !kvc.DeletionTimestamp.IsZero():
@@ -135,7 +136,7 @@ func (r *backupReconciler) facts(ctx context.Context, kvc *v1alpha1.KVCluster) (
 	case err != nil:
 		f.why = refusal{reasonNodesUnreachable, fmt.Sprintf("cannot get the list of backups from the nodes of KVCluster %s: %v", kvc.Name, err)}
 		if c := meta.FindStatusCondition(kvc.Status.Conditions, v1alpha1.ConditionBackedUp); c != nil && c.Status == metav1.ConditionFalse {
-			f.why = refusal{c.Reason, c.Message} // an image that is too old, for instance
+			f.why = refusal{c.Reason, c.Message} // for example, the image is too old
 		}
 	case status.Settings.Place != place:
 		f.why = refusal{reasonNotObserved, fmt.Sprintf("the nodes have not read %s yet", kvc.Spec.Backup.URL)}
@@ -157,43 +158,43 @@ func (f backupFacts) find(name string) *cluster.Backup {
 	return nil
 }
 
-// running tells whether that backup is being made.
+// running reports whether the named backup is being taken.
 func (f backupFacts) running(name string) bool {
 	return f.status != nil && f.status.Running != nil && f.status.Running.Name == name && !f.status.Running.Verifying
 }
 
-// elsewhere tells whether a KVBackup stands for a backup of an earlier KVCluster of this name, or
-// in another place than that of today. It is left as it was.
+// isForeign reports whether a KVBackup represents a backup of an earlier KVCluster with this name, or one in a previous
+// location. Such KVBackups are left unchanged.
 func (f backupFacts) elsewhere(b *v1alpha1.KVBackup) bool {
 	return b.Status.Taken != nil && (b.Status.Backup != f.kvc.Status.ClusterID+"/"+backupOf(b) || b.Status.URL != f.kvc.Spec.Backup.URL)
 }
 
-// backupDeed is what to do about one KVBackup.
+// backupAction is the action to take for one KVBackup.
 type backupDeed string
 
 const (
 	deedNone   backupDeed = ""
-	deedShow   backupDeed = "show"   // write down what the backup is
-	deedWait   backupDeed = "wait"   // say what it waits for
-	deedStart  backupDeed = "start"  // have the backup made
-	deedForget backupDeed = "forget" // the backup is gone, and so should be the KVBackup
-	deedDelete backupDeed = "delete" // the KVBackup goes, and so should the backup
-	deedLetGo  backupDeed = "let go" // the KVBackup goes, and the backup stays if there is one
+	deedShow   backupDeed = "show"   // describe the backup in the status
+	deedWait   backupDeed = "wait"   // report the reason for waiting
+	deedStart  backupDeed = "start"  // request the backup
+	deedForget backupDeed = "forget" // the backup is gone: delete the KVBackup
+	deedDelete backupDeed = "delete" // the KVBackup is being deleted: delete the backup
+	deedLetGo  backupDeed = "let go" // remove the finalizer and keep any backup
 )
 
-// decideBackup walks this table, from the top:
+// decideBackup chooses the action for a KVBackup. The first matching row applies:
 //
-//	KVBackup        KVCluster, place                      then
-//	being deleted   gone, or another                      let go
-//	being deleted   the backup is not there               let go
-//	being deleted   -                                     delete
-//	had a backup    gone, another, or not known now       nothing: it shows what it knew
-//	-               gone, or not known now                wait
-//	-               has the whole backup                  show
-//	-               the backup is being made              wait
-//	had a backup    was not read yet                      nothing
-//	had a backup    has it no more                        forget
-//	-               -                                     start
+//	KVBackup        KVCluster and location        action
+//	being deleted   gone or different             release
+//	being deleted   the backup is absent          release
+//	being deleted   -                             delete the backup
+//	had a backup    gone, different or unknown    none: keep the last status
+//	-               gone or unknown               wait
+//	-               the backup is complete        update the status
+//	-               the backup is running         wait
+//	had a backup    not scanned yet               none
+//	had a backup    the backup is absent          delete the object
+//	-               -                             start
 func decideBackup(b *v1alpha1.KVBackup, f backupFacts) backupDeed {
 	name, had, deleted := backupOf(b), b.Status.Taken != nil, !b.DeletionTimestamp.IsZero()
 	found := f.find(name)
@@ -220,10 +221,10 @@ func decideBackup(b *v1alpha1.KVBackup, f backupFacts) backupDeed {
 	return deedStart
 }
 
-// bring does what decideBackup says. It returns when to come again; 0 for no hurry.
+// reconcileBackup performs the action chosen by decideBackup. It returns the requeue delay, or 0 for none.
 func (r *backupReconciler) bring(ctx context.Context, b *v1alpha1.KVBackup, f backupFacts) (time.Duration, error) {
 	deed := decideBackup(b, f)
-	if b.DeletionTimestamp.IsZero() { // without its KVCluster nobody could delete the backup
+	if b.DeletionTimestamp.IsZero() { // without its KVCluster, the backup cannot be deleted
 		if err := r.hold(ctx, b, f.kvc != nil && deed != deedForget); err != nil {
 			return 0, err
 		}
@@ -240,7 +241,7 @@ func (r *backupReconciler) bring(ctx context.Context, b *v1alpha1.KVBackup, f ba
 		if f.status != nil {
 			why = no(reasonRunning, "%s", progressOf(f.status.Running, r.Clock()))
 		} else if f.kvc == nil {
-			again = 0 // a KVCluster wakes us
+			again = 0 // a KVCluster event triggers the next pass
 		}
 		return again, r.writeBackup(ctx, b, b.Status, why)
 	case deedStart:
@@ -255,13 +256,14 @@ func (r *backupReconciler) bring(ctx context.Context, b *v1alpha1.KVBackup, f ba
 	return 0, nil
 }
 
-// annotationVerify on a KVBackup asks for its backup to be read back whole. It is taken away when
-// that has begun. If it cannot be done, its value says why.
+// annotationVerify on a KVBackup requests a full verification of its backup. It is removed once verification starts. If
+// the request is refused, its value is set to the reason.
 const annotationVerify = "ringkv.dev/verify"
 
 const verifyRefused = "refused: "
 
-// readBackup has a backup read back if somebody asks for it. The outcome is in its status.
+// verifyIfRequested starts verification of a backup if annotationVerify is set. The result appears in the KVBackup's
+// status.
 func (r *backupReconciler) readBackup(ctx context.Context, b *v1alpha1.KVBackup, f backupFacts) (time.Duration, error) {
 	wish := b.Annotations[annotationVerify]
 	if wish == "" || strings.HasPrefix(wish, verifyRefused) {
@@ -274,7 +276,7 @@ func (r *backupReconciler) readBackup(ctx context.Context, b *v1alpha1.KVBackup,
 	before := b.DeepCopy()
 	switch {
 	case errors.Is(err, errBusy), errors.Is(err, cluster.ErrConflict):
-		return backupWatch, nil // another one is being made or read
+		return backupWatch, nil // another backup or verification is running
 	case err != nil:
 		b.Annotations[annotationVerify] = verifyRefused + err.Error()
 	default:
@@ -287,7 +289,7 @@ func (r *backupReconciler) readBackup(ctx context.Context, b *v1alpha1.KVBackup,
 	return backupWatch, nil
 }
 
-// progressOf says how far work with a backup is.
+// progressOf describes the progress of a backup.
 func progressOf(p *cluster.BackupProgress, now time.Time) string {
 	if p == nil || p.Total == 0 || p.Done == 0 {
 		return "the backup is in progress"
@@ -299,7 +301,7 @@ func progressOf(p *cluster.BackupProgress, now time.Time) string {
 	return message
 }
 
-// startBackup asks for a backup, and again every half minute until there is one.
+// startBackup requests a backup, at most once per backupRetryInterval.
 func (r *backupReconciler) startBackup(ctx context.Context, b *v1alpha1.KVBackup, f backupFacts) (time.Duration, error) {
 	r.mu.Lock()
 	wait := findAgain - r.Clock().Sub(r.tried[b.UID])
@@ -341,12 +343,12 @@ func (r *Reconciler) outdateBackups(key types.NamespacedName) {
 	}
 }
 
-// deletePatience is how long a KVBackup may wait for its backup to be deleted.
+// backupDeleteTimeout is how long a KVBackup waits for its backup to be deleted.
 const deletePatience = time.Minute
 
-// deleteBackup deletes the backup of a KVBackup that was deleted, unless that went with something
-// larger, or is spared (see pruning). If the place cannot be reached, the KVBackup goes all the same. The backup gets another
-// one when the place is back.
+// deleteBackup deletes the backup of a deleted KVBackup, unless the namespace or CRD is being deleted or the backup is
+// protected (see pruneDecision). If the location stays unreachable, the KVBackup is released anyway; a new one is
+// created for the backup once the location is reachable.
 func (r *backupReconciler) deleteBackup(ctx context.Context, b *v1alpha1.KVBackup, f backupFacts) (time.Duration, error) {
 	larger, err := r.goesWith(ctx, b.Namespace)
 	if err == nil && larger != "" {
@@ -390,8 +392,8 @@ func (r *backupReconciler) deleteBackup(ctx context.Context, b *v1alpha1.KVBacku
 	return 0, r.hold(ctx, b, false)
 }
 
-// goesWith returns what is being deleted with all KVBackups in it: the namespace, or their
-// definition. It is empty if neither is. Backups are there for such a day.
+// deletedParent returns the kind and name of the namespace or the KVBackup CRD if it is being deleted, and ""
+// otherwise. Either deletion removes all KVBackups, and the backups must survive it.
 func (r *Reconciler) goesWith(ctx context.Context, namespace string) (string, error) {
 	larger, err := r.leaving(ctx, "v1", "Namespace", namespace)
 	if larger != "" || err != nil {
@@ -400,7 +402,7 @@ func (r *Reconciler) goesWith(ctx context.Context, namespace string) (string, er
 	return r.leaving(ctx, "apiextensions.k8s.io/v1", "CustomResourceDefinition", "kvbackups."+v1alpha1.GroupVersion.Group)
 }
 
-// leaving returns the kind and name of an object if it is being deleted or gone, else nothing.
+// describeIfDeleted returns the kind and name of an object if it is being deleted or does not exist, and "" otherwise.
 func (r *Reconciler) leaving(ctx context.Context, version, kind, name string) (string, error) {
 	o := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: version, Kind: kind}}
 	err := r.Reader.Get(ctx, client.ObjectKey{Name: name}, o)
@@ -413,7 +415,7 @@ func (r *Reconciler) leaving(ctx context.Context, version, kind, name string) (s
 	return "", nil
 }
 
-// shownBackup is the status of a KVBackup whose backup is in its place.
+// kvBackupStatus builds the status of a KVBackup whose backup exists.
 func shownBackup(kvc *v1alpha1.KVCluster, found *cluster.Backup) v1alpha1.KVBackupStatus {
 	return v1alpha1.KVBackupStatus{
 		Backup: found.ClusterID + "/" + found.Name, URL: kvc.Spec.Backup.URL, Taken: apiTime(found.Taken), Verified: apiTime(found.Verified),
@@ -428,8 +430,8 @@ func wholeBackup(found *cluster.Backup) verdict {
 	return yes(reasonRestorable, "the backup is complete")
 }
 
-// writeBackup brings the status of a KVBackup up to date, unless somebody else has since it was read:
-// whoever deletes a KVCluster writes down its last backup, too, and knows more.
+// writeBackupStatus updates the status of a KVBackup, unless it has changed since it was read. The KVCluster finalizer
+// also writes the status of the final backup, and has newer information.
 func (r *Reconciler) writeBackup(ctx context.Context, b *v1alpha1.KVBackup, next v1alpha1.KVBackupStatus, ready verdict) error {
 	before := b.DeepCopy()
 	next.ObservedGeneration, next.Conditions = b.Generation, before.DeepCopy().Status.Conditions
@@ -446,7 +448,7 @@ func (r *Reconciler) writeBackup(ctx context.Context, b *v1alpha1.KVBackup, next
 	return nil
 }
 
-// setup registers the reconciler and what wakes it.
+// setup registers the reconciler and its watches.
 func (r *backupReconciler) setup(mgr manager.Manager, concurrency int) error {
 	request := func(namespace, name string) []reconcile.Request {
 		return []reconcile.Request{{NamespacedName: types.NamespacedName{Namespace: namespace, Name: name}}}

@@ -9,17 +9,19 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// pruneWindow is how long after the deletion of a KVBackup more are expected. Tools delete them one by one.
+// pruneWindow is how long to wait for further deletions after a KVBackup is deleted, because tools delete them one at a
+// time.
 const pruneWindow = 3 * time.Second
 
-// pruning is the verdict on those KVBackups of a cluster that are being deleted. They are judged together: a deletion that would take
-// the newest good backup, or leave fewer than keep.atLeast, is most likely a mistake, and deletes no good backup at all.
+// pruneDecision covers all KVBackups of a cluster that are being deleted. If together they include the newest
+// restorable backup, or would leave fewer than keep.atLeast, the deletion is probably a mistake and no restorable
+// backup is deleted.
 type pruning struct {
-	wait  time.Duration // until the set is complete
-	spare string        // why the good backups stay; empty if they may be deleted
+	wait  time.Duration // time left for further deletions to arrive
+	spare string        // why restorable backups are kept; empty if they may be deleted
 }
 
-// judgePruning judges the KVBackups of one cluster.
+// decidePruning decides whether the deleted KVBackups of one cluster may delete their backups.
 func judgePruning(all []*v1alpha1.KVBackup, f backupFacts, now time.Time) (p pruning) {
 	if f.status == nil {
 		return p

@@ -1,8 +1,8 @@
-// Package controller turns KVClusters into Kubernetes objects, and feeds and
-// obeys the coordinator, which moves the data.
+// Package controller reconciles KVClusters into Kubernetes objects. It runs each cluster's coordinator, which moves the
+// data, and acts on its results.
 //
-// The operator is off the data path: while it is away, nodes serve under their
-// last map, and when it returns it looks before it does anything.
+// The operator is off the data path. While it is down, nodes keep serving with their last cluster map, and after a
+// restart it observes them before it acts.
 package controller
 
 import (
@@ -60,28 +60,25 @@ import (
 // +kubebuilder:rbac:groups="",resources=events,verbs=list
 // +kubebuilder:rbac:groups=events.k8s.io,resources=events,verbs=create;patch
 
-// tickTimeout bounds how long a pass of Reconcile may wait for nodes.
+// tickTimeout bounds how long one reconcile pass waits for the nodes.
 const tickTimeout = 8 * time.Second
 
-// idleLook is how often a cluster at rest is looked at without being woken.
+// idleRequeueInterval is how often a converged cluster is reconciled in the absence of events.
 const idleLook = time.Minute
 
-// Reconciler brings KVClusters to what their specs say. All fields but Clock are
-// required.
+// Reconciler reconciles KVClusters. All fields except Clock are required.
 type Reconciler struct {
 	client.Client
-	// Reader reads past the cache.
+	// Reader reads from the API server, bypassing the cache.
 	Reader client.Reader
 	Events events.EventRecorder
-	// Dial returns the admin service of a node; it is called for every call and
-	// connects to nothing by itself.
+	// Dial returns a client for a node's admin service. It is called for every request and must not connect by itself.
 	Dial func(owner types.NamespacedName, peers *Peers, seat coordinator.Seat) cluster.Admin
-	// DefaultImage is what the nodes of a new cluster run when its spec names no
-	// image.
+	// DefaultImage is the image of a new cluster that does not set spec.image.
 	DefaultImage string
-	// ManageSecrets: the operator may make Secrets, and change those.
+	// ManageSecrets allows the operator to create Secrets and to update those it created.
 	ManageSecrets bool
-	// Namespace is the operator's own; empty if it is not known.
+	// Namespace is the operator's own namespace, or empty if unknown.
 	Namespace string
 	// Clock defaults to time.Now.
 	Clock func() time.Time
@@ -92,13 +89,13 @@ type Reconciler struct {
 	secrets *secrets
 }
 
-// phase is one step of a pass.
+// phase is one step of a reconcile pass.
 type phase func(ctx context.Context, s *scope) error
 
-// errBusy ends a pass that has to come again soon.
+// errBusy ends a pass early because the namespace has reached its worker limit. The pass is retried shortly.
 var errBusy = errors.New("other KVClusters in the namespace are waiting for their nodes")
 
-// Reconcile makes one pass over one KVCluster.
+// Reconcile runs one reconcile pass for a KVCluster.
 func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ctrl.Result, err error) {
 	kvc := &v1alpha1.KVCluster{}
 	if err := r.Get(ctx, req.NamespacedName, kvc); err != nil {
@@ -114,55 +111,54 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 		case err == nil:
 			result.RequeueAfter = sooner(s.requeueAfter, wait)
 		case errors.Is(err, errBusy), apierrors.IsConflict(err):
-			// The cache is behind what was just written; it will not be for long.
+			// A stale cache or a busy namespace is transient, so retry soon.
 			result, err = ctrl.Result{RequeueAfter: 100 * time.Millisecond}, nil
 		}
 	}()
 	if !kvc.DeletionTimestamp.IsZero() {
 		return ctrl.Result{}, r.delete(ctx, s)
 	}
-	// What has to be known comes first, and each phase needs those before it. An error
-	// ends the pass; the status is written all the same.
+	// Observe and decide. Each phase depends on the previous ones, so an error ends the pass. The status is still
+	// written.
 	for _, p := range []phase{
 		r.addFinalizer,
-		r.observe,    // what Kubernetes has
-		r.warnEarly,  // when a pod or a volume goes away
-		r.provePeers, // who the nodes are, and the operator to them
-		r.coordinate, // what the nodes say, and the next moves of data
-		r.decideSize, // how many pods there should be, by proof
-		r.decideStop, // none, when spec.stopped asks for that
+		r.observe,    // Kubernetes objects
+		r.warnEarly,  // pods or volumes that are being deleted
+		r.provePeers, // certificates of the nodes and the operator
+		r.coordinate, // node status and the next data moves
+		r.decideSize, // number of pods
+		r.decideStop, // no pods if spec.stopped is set
 	} {
 		if err := p(ctx, s); err != nil {
 			return ctrl.Result{}, err
 		}
 	}
-	// What follows from it. A phase that fails keeps none of the others from doing
-	// their part: what they need of it, it leaves as it was.
+	// Act. A failing phase does not stop the others: it leaves the state they depend on unchanged.
 	var failures []error
 	for _, p := range []phase{
 		r.explainMissingPods,
-		r.markBeforeShrinking, // volumes of nodes that left: marked first, deleted last
-		r.keepCertificate,     // that pods are to serve TLS with
-		r.keepAccess,          // who may use the cluster
-		r.lookAtBackups,       // what could be restored
-		r.decideGuard,         // how nodes know who comes to them
-		r.applyObjects,        // everything else follows
-		r.growVolumes,         // where storage.size grew
-		r.restartPods,         // at most one, where the template changed
-		r.replaceVolume,       // at most one, where a pod asks for it
-		r.prepareForDeletion,  // what must outlive the KVCluster
-		r.chooseNextVisit,     // when to look again
+		r.markBeforeShrinking, // volumes of departed nodes
+		r.keepCertificate,     // TLS for clients
+		r.keepAccess,          // default user and access mode
+		r.lookAtBackups,       // backup status and mounts
+		r.decideGuard,         // security settings of the pods
+		r.applyObjects,        // StatefulSet, Services and the rest
+		r.growVolumes,         // if storage.size was raised
+		r.restartPods,         // at most one, if the template changed
+		r.replaceVolume,       // at most one, if a pod is annotated
+		r.prepareForDeletion,  // objects that must outlive the KVCluster
+		r.chooseNextVisit,     // time of the next pass
 	} {
 		failures = append(failures, p(ctx, s))
 	}
 	return ctrl.Result{}, errors.Join(failures...)
 }
 
-// markBeforeShrinking settles the volume claims. While that fails no pod goes: its
-// volume would not be known to be empty.
+// markBeforeShrinking marks or deletes the claims of departed nodes. If that fails, no pod is removed, because the
+// proof that its volume is empty would be lost.
 func (r *Reconciler) markBeforeShrinking(ctx context.Context, s *scope) error {
 	if s.restart.stopped {
-		return nil // nothing leaves
+		return nil // no node leaves a stopped cluster
 	}
 	err := r.settleClaims(ctx, s)
 	if err != nil {
@@ -171,8 +167,8 @@ func (r *Reconciler) markBeforeShrinking(ctx context.Context, s *scope) error {
 	return err
 }
 
-// keepCertificate looks at the certificate. While that fails pods keep the one that
-// they have, and none is restarted.
+// reconcileCertificate checks the certificate of spec.tls. If the check fails, pods keep their current certificate and
+// none is restarted.
 func (r *Reconciler) keepCertificate(ctx context.Context, s *scope) error {
 	err := r.checkCertificate(ctx, s)
 	if err != nil {
@@ -184,8 +180,8 @@ func (r *Reconciler) keepCertificate(ctx context.Context, s *scope) error {
 	return err
 }
 
-// chooseNextVisit follows the coordinator's pace while there is something to do,
-// and looks once in a while when there is not: whatever changes wakes it anyway.
+// chooseRequeue sets the requeue delay. It follows the coordinator while work is pending. Otherwise it polls rarely,
+// because changes trigger a pass anyway.
 func (r *Reconciler) chooseNextVisit(_ context.Context, s *scope) error {
 	switch {
 	case s.restart.stopped:
@@ -208,8 +204,8 @@ func (r *Reconciler) chooseNextVisit(_ context.Context, s *scope) error {
 	return nil
 }
 
-// whenDefined sets a controller up as soon as the API server knows its kind. Helm does not bring
-// definitions up to date, and clusters must be looked after all the same.
+// setupWhenCRDExists sets up a controller once the API server serves its kind. Helm does not upgrade CRDs, and
+// KVClusters must be reconciled even if newer CRDs are missing.
 func whenDefined(ctx context.Context, mgr manager.Manager, name string, concurrency int, setup func(manager.Manager, int) error) error {
 	kind := v1alpha1.GroupVersion.WithKind(name)
 	for told := false; ; told = true {
@@ -235,7 +231,7 @@ func sooner(a, b time.Duration) time.Duration {
 	return a
 }
 
-// SetupWithManager registers the reconciler and what wakes it.
+// SetupWithManager registers the reconciler and its watches.
 func (r *Reconciler) SetupWithManager(mgr manager.Manager, concurrency int) error {
 	if r.Clock == nil {
 		r.Clock = time.Now

@@ -32,7 +32,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// The reasons of the condition Ready of a KVUser, besides reasonCredentialsUnusable.
+// Reasons of a KVUser's Ready condition, in addition to reasonCredentialsUnusable.
 const (
 	userInForce       = "InForce"
 	userRulesInvalid  = "RulesInvalid"
@@ -42,16 +42,16 @@ const (
 	userNoPeerTLS     = "NoPeerTLS"
 )
 
-// userReconciler brings KVUsers into force on the nodes of their KVClusters. The nodes keep
-// the users: what is in force stays so while the operator is away.
+// userReconciler applies KVUsers to the nodes of their KVClusters. The nodes store the users, so they remain valid
+// while the operator is down.
 type userReconciler struct {
 	*Reconciler
 
 	mu   sync.Mutex
-	told map[types.UID]said // what the nodes know of a KVUser
+	told map[types.UID]said // last change sent, by KVUser
 }
 
-// knows tells whether the nodes were told the same not long ago.
+// recentlySynced reports whether the same change was sent to the nodes within userResyncInterval.
 func (r *userReconciler) knows(u *v1alpha1.KVUser, what [sha256.Size]byte) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -65,7 +65,7 @@ func (r *userReconciler) remember(u *v1alpha1.KVUser, what [sha256.Size]byte) {
 	r.told[u.UID] = said{what: what, at: r.Clock()}
 }
 
-// Reconcile makes one pass over one KVUser.
+// Reconcile reconciles one KVUser.
 func (r *userReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	u := &v1alpha1.KVUser{}
 	if err := r.Get(ctx, req.NamespacedName, u); err != nil {
@@ -104,8 +104,8 @@ func (r *userReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.
 
 func ownerName(u *v1alpha1.KVUser) string { return "KVUser " + u.Namespace + "/" + u.Name }
 
-// bringIntoForce tells the nodes what the user should be, and returns the revision of their
-// users if that changed anything. A refusal is what a user of Kubernetes can mend, or wait for.
+// applyUser sends the user to the nodes. It returns the new revision of the user list, or 0 if nothing changed.
+// Problems that can be fixed or waited out are returned as findings.
 func (r *userReconciler) bringIntoForce(ctx context.Context, u *v1alpha1.KVUser, kvc *v1alpha1.KVCluster) (uint64, error) {
 	switch {
 	case u.Name == access.DefaultName:
@@ -198,8 +198,8 @@ func known(status *cluster.UsersStatus, name string) bool {
 	return false
 }
 
-// remove takes the user from the nodes, which ends his connections, and then lets the KVUser
-// go. A KVCluster that goes as well, or never knew him, holds nothing up.
+// remove deletes the user from the nodes, which closes its connections, and then removes the finalizer. It skips the
+// nodes if the KVCluster is also being deleted or never had the user.
 func (r *userReconciler) remove(ctx context.Context, u *v1alpha1.KVUser, kvc *v1alpha1.KVCluster) (ctrl.Result, error) {
 	gone := kvc == nil || !kvc.DeletionTimestamp.IsZero() || u.Name == access.DefaultName || meta.FindStatusCondition(u.Status.Conditions, v1alpha1.ConditionReady) == nil
 	if !gone {
@@ -208,7 +208,7 @@ func (r *userReconciler) remove(ctx context.Context, u *v1alpha1.KVUser, kvc *v1
 			return nodes.ChangeUsers(ctx, cluster.ChangeUsers{ClusterID: way.clusterID, By: ownerName(u), Delete: []string{u.Name}})
 		})
 		switch {
-		case err == nil, errors.Is(err, cluster.ErrConflict): // he is somebody else's by now
+		case err == nil, errors.Is(err, cluster.ErrConflict): // the user now has another owner
 		case errors.Is(err, errBusy):
 			return ctrl.Result{RequeueAfter: time.Second}, nil
 		default:
@@ -221,8 +221,8 @@ func (r *userReconciler) remove(ctx context.Context, u *v1alpha1.KVUser, kvc *v1
 	return ctrl.Result{}, r.hold(ctx, u, false)
 }
 
-// writeStatus notes what became of the wish. revision is that of a change that was made; 0:
-// there was none.
+// writeStatus updates the status of a KVUser. revision is the revision of the change that was applied, or 0 if there
+// was none.
 func (r *userReconciler) writeStatus(ctx context.Context, u *v1alpha1.KVUser, ready verdict, revision uint64) error {
 	before := u.DeepCopy()
 	u.Status.ObservedGeneration, u.Status.SecretName = u.Generation, secretOf(u)
@@ -245,7 +245,7 @@ func (r *userReconciler) tell(u *v1alpha1.KVUser, reason, format string, args ..
 	r.Events.Eventf(u, nil, corev1.EventTypeNormal, reason, "Access", format, args...)
 }
 
-// setup registers the reconciler and what wakes it: a KVUser waits for its KVCluster.
+// setup registers the reconciler and its watches. It also watches KVClusters, which KVUsers may be waiting for.
 func (r *userReconciler) setup(mgr manager.Manager, concurrency int) error {
 	ofCluster := handler.EnqueueRequestsFromMapFunc(func(ctx context.Context, kvc client.Object) (out []reconcile.Request) {
 		var users v1alpha1.KVUserList

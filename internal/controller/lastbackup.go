@@ -18,28 +18,28 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// annotationLastBackup on a KVCluster that is being deleted says how its last backup
-// (spec.backup.final) went: the name of the backup, or noLastBackup. Volumes are deleted after the
-// pods, maybe by another operator, who must know.
+// annotationLastBackup records the outcome of the final backup (spec.backup.final) on a KVCluster that is being
+// deleted: the backup's name, or noLastBackup. It is persisted because the volumes are deleted after the pods, possibly
+// by another operator process.
 const (
 	annotationLastBackup = "ringkv.dev/last-backup"
 	noLastBackup         = "none"
 )
 
-// How long a deletion waits for its last backup: to begin, and to end.
+// How long a deletion waits for the final backup to start, and to finish.
 const (
 	lastBackupBegins = 10 * time.Minute
 	lastBackupEnds   = 6 * time.Hour
 )
 
-// backUpLast has one more backup made before the volumes go, if spec.backup.final asks for that.
-// It returns true when the pods may go: the backup is there, or is given up.
+// ensureFinalBackup takes a backup before the volumes are deleted, if spec.backup.final is set. It returns true once
+// the pods may be deleted, because the backup has completed or has been abandoned.
 func (r *Reconciler) backUpLast(ctx context.Context, s *scope, record *corev1.ConfigMap) (done bool, err error) {
 	if !wantsFinalBackup(s.kvc) || s.kvc.Annotations[annotationLastBackup] != "" || !s.mayHaveData(record) {
 		return true, nil
 	}
 	larger, err := r.leaving(ctx, "v1", "Namespace", s.kvc.Namespace)
-	if err != nil && !apierrors.IsForbidden(err) { // an older role must not hold a deletion up
+	if err != nil && !apierrors.IsForbidden(err) { // an outdated RBAC role must not block deletion
 		return false, err
 	}
 	var made *cluster.Backup
@@ -68,7 +68,7 @@ func (r *Reconciler) backUpLast(ctx context.Context, s *scope, record *corev1.Co
 	}
 	before := s.kvc.DeepCopy()
 	metav1.SetMetaDataAnnotation(&s.kvc.ObjectMeta, annotationLastBackup, outcome)
-	// With a lock: a stale cache may lack the outcome that an earlier pass recorded.
+	// Use an optimistic lock: a stale cache may lack the outcome that an earlier pass recorded.
 	if err := r.Patch(ctx, s.kvc, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
 		return false, client.IgnoreNotFound(fmt.Errorf("record the final backup: %w", err))
 	}
@@ -87,12 +87,12 @@ func (r *Reconciler) backUpLast(ctx context.Context, s *scope, record *corev1.Co
 	return true, nil
 }
 
-// wantsFinalBackup tells whether the volumes may be deleted only after one more backup.
+// wantsFinalBackup reports whether a final backup is required before the volumes are deleted.
 func wantsFinalBackup(kvc *v1alpha1.KVCluster) bool {
 	return kvc.Spec.Backup != nil && kvc.Spec.Backup.Final && kvc.Spec.Storage.WhenDeleted == v1alpha1.Delete
 }
 
-// mayHaveData tells whether clients may have written to the volumes, under this KVCluster or an earlier one.
+// mayHaveData reports whether clients may have written to the volumes, under this KVCluster or an earlier one.
 func (s *scope) mayHaveData(record *corev1.ConfigMap) bool {
 	if neverServed(record) {
 		return false
@@ -105,7 +105,7 @@ func (s *scope) mayHaveData(record *corev1.ConfigMap) bool {
 	return s.before.ClusterID != "" || s.inheritedVolumes()
 }
 
-// inheritedVolumes tells whether any volume claim is older than the KVCluster.
+// inheritedVolumes reports whether any volume claim is older than the KVCluster.
 func (s *scope) inheritedVolumes() bool {
 	for _, claim := range s.claims {
 		if claim.CreationTimestamp.Before(&s.kvc.CreationTimestamp) {
@@ -115,8 +115,8 @@ func (s *scope) inheritedVolumes() bool {
 	return false
 }
 
-// lastBackup returns the backup that was begun since the KVCluster was deleted, and asks for one as
-// long as there is none. giveUp says why there will be none.
+// pollFinalBackup returns a complete backup taken after the KVCluster was deleted, and requests one if there is none. A
+// non-empty failure explains why the backup was abandoned.
 func (r *Reconciler) lastBackup(ctx context.Context, s *scope) (made *cluster.Backup, giveUp string, err error) {
 	// The certificates in use are kept: their Secrets may be gone, and the nodes would not trust new ones.
 	if peers := r.planes.of(s.kvc).peers.Load(); peers == nil || peers.Identity == nil {
@@ -124,7 +124,7 @@ func (r *Reconciler) lastBackup(ctx context.Context, s *scope) (made *cluster.Ba
 			return nil, "", err
 		}
 	}
-	// The time of a deletion has no more than seconds: what was written in the last one counts, too.
+	// The deletion timestamp is truncated to seconds. Round up to include writes from that second.
 	one, key, deleted := r.planes.of(s.kvc), s.key(), s.kvc.DeletionTimestamp.Add(time.Second)
 	if r.Clock().Before(deleted) {
 		return nil, "", nil
@@ -155,12 +155,12 @@ func (r *Reconciler) lastBackup(ctx context.Context, s *scope) (made *cluster.Ba
 	return nil, err.Error(), nil
 }
 
-// keepBackup makes a KVBackup that outlives its KVCluster.
+// createFinalKVBackup creates a KVBackup that outlives its KVCluster.
 func (r *Reconciler) keepBackup(ctx context.Context, kvc *v1alpha1.KVCluster, made *cluster.Backup) error {
 	b := objects.Backup(kvc, made.Name)
 	err := r.Create(ctx, b, client.FieldOwner(fieldOwner))
 	switch {
-	case meta.IsNoMatchError(err), apierrors.IsForbidden(err): // definition or role are older
+	case meta.IsNoMatchError(err), apierrors.IsForbidden(err): // the CRD or RBAC role is outdated
 		return nil
 	case client.IgnoreAlreadyExists(err) != nil:
 		return fmt.Errorf("create KVBackup %s: %w", b.Name, err)
@@ -173,13 +173,13 @@ func (r *Reconciler) keepBackup(ctx context.Context, kvc *v1alpha1.KVCluster, ma
 	return r.writeBackup(ctx, b, shownBackup(kvc, made), wholeBackup(made))
 }
 
-// releaseBackups lets the KVBackups of a KVCluster go whenever somebody deletes them: nobody could
-// delete their backups any more, or would be there to say so.
+// releaseBackups removes the finalizers from a KVCluster's KVBackups. Without the cluster their backups cannot be
+// deleted, and the operator may be uninstalled next.
 func (r *Reconciler) releaseBackups(ctx context.Context, s *scope) error {
 	var all v1alpha1.KVBackupList
 	err := r.Reader.List(ctx, &all, client.InNamespace(s.kvc.Namespace))
 	if meta.IsNoMatchError(err) || apierrors.IsForbidden(err) {
-		return nil // so none was ever held
+		return nil // no finalizer can have been added
 	}
 	if err != nil {
 		return fmt.Errorf("list KVBackups: %w", err)
@@ -193,8 +193,8 @@ func (r *Reconciler) releaseBackups(ctx context.Context, s *scope) error {
 	return errors.Join(failures...)
 }
 
-// neverServed tells whether a record is that of a cluster whose restore has not ended: its volumes
-// hold nothing that anybody wrote.
+// neverServed reports whether the record belongs to a cluster whose restore has not finished. Its volumes hold no
+// client writes.
 func neverServed(record *corev1.ConfigMap) bool {
 	if record == nil {
 		return false

@@ -47,11 +47,11 @@ var _ = Describe("A KVCluster", func() {
 	It("causes no writes while it is at rest, whatever wakes the operator", func(ctx context.Context) {
 		b.create(ctx, "")
 		b.settles(ctx)
-		// The figures of the last nodes to be seen may still come in.
+		// Wait for any last status write with the members' statistics.
 		Eventually(func() int64 { n := b.writes.Load(); sleepUnless(ctx); return b.writes.Load() - n }).WithPolling(0).Should(BeZero())
 		before, version := b.writes.Load(), b.get(ctx).ResourceVersion
 		Consistently(func(g Gomega) {
-			// Something that wakes the operator and means nothing to it.
+			// Trigger a reconcile pass with an irrelevant change.
 			var pod corev1.Pod
 			g.Expect(api.Get(ctx, client.ObjectKey{Namespace: b.ns, Name: "demo-0"}, &pod)).To(Succeed())
 			was := pod.DeepCopy()
@@ -205,7 +205,7 @@ var _ = Describe("A KVCluster", func() {
 		b.create(ctx, "")
 		b.settles(ctx)
 		b.kube.data.Damage("demo-1", 3)
-		b.kube.data.Write(30_000, 1<<20) // making it anew takes a while
+		b.kube.data.Write(30_000, 1<<20) // enough data to make the rebuild slow
 		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Stopped = true })
 		Expect(b.says(ctx, v1alpha1.ConditionProgressing, "True Stopping")).To(ContainSubstring("the pods will stop once all replicas are in sync"))
 		b.says(ctx, v1alpha1.ConditionAvailable, "False Stopped")

@@ -12,15 +12,14 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/objects"
 )
 
-// podEvent is what the StatefulSet controller says of a pod that it cannot make.
+// podEvent caches the StatefulSet controller's reason for failing to create a pod.
 type podEvent struct {
 	at   time.Time // when it was looked up
 	text string
 }
 
-// explainMissingPods says why pods do not come to be. Kubernetes refuses them for a
-// quota, a LimitRange or a priority class that does not exist, and says so only in
-// events of the StatefulSet.
+// explainMissingPods reports why pods are not being created. Kubernetes rejects pods because of a quota, a LimitRange
+// or a missing priority class, and reports this only in events on the StatefulSet.
 func (r *Reconciler) explainMissingPods(ctx context.Context, s *scope) error {
 	one, now := r.planes.of(s.kvc), r.Clock()
 	var missing []string
@@ -45,8 +44,8 @@ func (r *Reconciler) explainMissingPods(ctx context.Context, s *scope) error {
 	return err
 }
 
-// whyNoPod looks for the newest event about one of the pods. Events are read past the
-// cache, which would have to hold all of them.
+// podCreateFailure returns the error from the newest FailedCreate event for any of the pods. It bypasses the cache,
+// which would otherwise have to hold all events.
 func (r *Reconciler) whyNoPod(ctx context.Context, s *scope, pods []string) (string, error) {
 	var found corev1.EventList
 	err := r.Reader.List(ctx, &found, client.InNamespace(s.kvc.Namespace), client.MatchingFields{

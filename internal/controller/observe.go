@@ -18,7 +18,7 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/objects"
 )
 
-// finalizer lets the operator clean up before a KVCluster goes.
+// finalizer lets the operator clean up before an object is deleted.
 const finalizer = "ringkv.dev/cleanup"
 
 func (r *Reconciler) addFinalizer(ctx context.Context, s *scope) error {
@@ -35,7 +35,7 @@ func (r *Reconciler) addFinalizer(ctx context.Context, s *scope) error {
 	return nil
 }
 
-// hold adds the finalizer to an object that belongs to a KVCluster, or takes it away.
+// setFinalizer adds the finalizer to o if wanted is true, and removes it otherwise.
 func (r *Reconciler) hold(ctx context.Context, o client.Object, wanted bool) error {
 	if controllerutil.ContainsFinalizer(o, finalizer) == wanted {
 		return nil
@@ -82,8 +82,8 @@ func (r *Reconciler) observe(ctx context.Context, s *scope) error {
 	return r.observePods(ctx, r, s)
 }
 
-// observePods reads pods and volume claims. Pods that carry the labels and are
-// not the StatefulSet's are left out.
+// observePods reads the pods and volume claims. It ignores pods that have the cluster's labels but do not belong to its
+// StatefulSet.
 func (r *Reconciler) observePods(ctx context.Context, reader client.Reader, s *scope) error {
 	mine := client.MatchingLabelsSelector{Selector: objects.Selector(s.kvc.Name)}
 	var pods corev1.PodList
@@ -111,7 +111,7 @@ func (r *Reconciler) observePods(ctx context.Context, reader client.Reader, s *s
 	return nil
 }
 
-// find reads an object; the zero value (nil) when there is none.
+// find reads an object. It returns nil if the object does not exist.
 func find[T client.Object](ctx context.Context, r client.Reader, into T, namespace, name string) (T, error) {
 	var none T
 	err := r.Get(ctx, types.NamespacedName{Namespace: namespace, Name: name}, into)

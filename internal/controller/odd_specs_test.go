@@ -20,11 +20,11 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// oddSpecs draws specs of which some are wrong in every way that a person or a
-// program gets them wrong: values of another kind, out of range, too long, missing.
+// specGenerator generates random specs, some with the mistakes that users and tools make: values that are of the wrong
+// type, out of range, too long or missing.
 type oddSpecs struct{ *rand.Rand }
 
-// goodFields are those of a spec, by path, with values that are good for them.
+// validValues maps the path of each spec field to valid values.
 var goodFields = map[string][]any{
 	"nodes": {1, 3, 5}, "replicationFactor": {1, 2, 3}, "partitions": {1, 16, 64}, "databases": {"Spread", "Whole"}, "virtualNodes": {1, 128}, "reads": {"Lease", "ReadIndex", "Any"},
 	"sync": {"Always", "Interval"}, "compaction.operations": {100, 100000}, "compaction.bytes": {"64Ki", 1 << 20}, "storage.size": {"1Gi", "64Mi"},
@@ -41,7 +41,7 @@ var goodFields = map[string][]any{
 	"unknown":      {1},
 }
 
-// odd is a value of no use, or of use by chance.
+// invalidValue returns a value that is invalid for most fields.
 func (o oddSpecs) odd() any {
 	return []any{
 		nil, -1, 0, 1 << 31, int64(1) << 62, 1.5, "", "x", "-1", "1e400", "999999999999999999999Ei", "0.0000001n", true, []any{}, []any{nil},
@@ -65,7 +65,7 @@ func (o oddSpecs) draw() map[string]any {
 	return spec
 }
 
-// set puts a value at a path of field names.
+// setPath sets the value at a dot-separated field path.
 func set(object map[string]any, path string, value any) {
 	name, rest, nested := strings.Cut(path, ".")
 	if !nested {
@@ -81,14 +81,14 @@ func set(object map[string]any, path string, value any) {
 }
 
 var _ = Describe("An odd spec", func() {
-	// Every KVCluster is refused by the API server, or taken up by the operator, which
-	// says on the object what it makes of it. RINGKV_SEED=n draws others.
+	// Every KVCluster must either be rejected by the API server or be reconciled and given conditions. Set RINGKV_SEED
+	// to generate different specs.
 	It("is refused clearly or taken up, and harms no other", func(ctx context.Context) {
 		b := &bench{ns: newNamespace(ctx), image: "ringkv:one"}
-		b.kube = newFakeKube(b.ns) // it does not run: there are no pods
+		b.kube = newFakeKube(b.ns) // never started, so no pods are created
 		b.startOperator()
 		DeferCleanup(b.stopOperator)
-		seed, _ := strconv.ParseUint(os.Getenv("RINGKV_SEED"), 10, 64) // 0 when there is none
+		seed, _ := strconv.ParseUint(os.Getenv("RINGKV_SEED"), 10, 64) // 0 if unset
 		odd := oddSpecs{rand.New(rand.NewPCG(seed, 7))}
 		admitted := map[string]string{}
 		for i := range 60 {

@@ -35,17 +35,17 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator/coordtest"
 )
 
-// bench is one namespace with a fake Kubernetes and an operator of its own.
+// testEnv is a namespace with its own fake Kubernetes and operator.
 type bench struct {
 	ns     string
 	kube   *fakeKube
 	image  string       // the operator's default
-	writes atomic.Int64 // that the operator made, events aside
-	cut    atomic.Bool  // true: no node answers the operator
+	writes atomic.Int64 // the operator's API writes, excluding events
+	cut    atomic.Bool  // if true, the operator cannot reach any node
 	seen   eventLog
-	bare   bool               // the operator may make no Secrets
-	loses  bool               // data is lost in this spec on purpose
-	ahead  atomic.Int64       // by how much the operator's clock is ahead, in nanoseconds
+	bare   bool               // the operator may not create Secrets
+	loses  bool               // the spec loses data on purpose
+	ahead  atomic.Int64       // added to the operator's clock, in nanoseconds
 	stop   context.CancelFunc // stops the operator
 	done   chan struct{}
 }
@@ -75,7 +75,7 @@ func newBench(ctx context.Context) *bench {
 	return b
 }
 
-// startOperator starts a manager that looks after the namespace only.
+// startOperator starts a manager that watches only the test's namespace.
 func (b *bench) startOperator() {
 	GinkgoHelper()
 	mgr, err := ctrl.NewManager(operatorConfig, ctrl.Options{
@@ -115,7 +115,7 @@ func (b *bench) stopOperator() {
 	Eventually(b.done).Should(BeClosed())
 }
 
-// counting counts what changes the API server.
+// countingClient wraps a client to count its writes in b.writes.
 func (b *bench) counting(inner client.WithWatch) client.Client {
 	count := func(err error) error { b.writes.Add(1); return err }
 	return interceptor.NewClient(inner, interceptor.Funcs{
@@ -143,10 +143,10 @@ func (b *bench) counting(inner client.WithWatch) client.Client {
 	})
 }
 
-// partitions is how many a KVCluster here has: few, so that moves are quick.
+// partitions is the partition count of test clusters. It is small to keep rebalancing fast.
 const partitions = 16
 
-// create makes the KVCluster called demo.
+// create creates the KVCluster "demo".
 func (b *bench) create(ctx context.Context, spec string) {
 	GinkgoHelper()
 	c := parse(b.ns, "demo", cmp.Or(spec, "{}"))
@@ -154,7 +154,7 @@ func (b *bench) create(ctx context.Context, spec string) {
 	Expect(api.Create(ctx, c)).To(Succeed())
 }
 
-// get reads it.
+// get returns the KVCluster "demo".
 func (b *bench) get(ctx context.Context) *v1alpha1.KVCluster {
 	GinkgoHelper()
 	c := &v1alpha1.KVCluster{}
@@ -162,7 +162,7 @@ func (b *bench) get(ctx context.Context) *v1alpha1.KVCluster {
 	return c
 }
 
-// change edits the spec.
+// updateSpec edits the spec, retrying on conflicts.
 func (b *bench) change(ctx context.Context, edit func(spec *v1alpha1.KVClusterSpec)) {
 	GinkgoHelper()
 	Eventually(func() error {
@@ -177,7 +177,7 @@ func (b *bench) scale(ctx context.Context, nodes int32) {
 	b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Nodes = nodes })
 }
 
-// settles waits until the cluster is as wanted, and nothing is under way.
+// waitConverged waits until the cluster matches its spec and no work is in progress.
 func (b *bench) settles(ctx context.Context) *v1alpha1.KVCluster {
 	GinkgoHelper()
 	var c *v1alpha1.KVCluster
@@ -197,7 +197,7 @@ func (b *bench) settles(ctx context.Context) *v1alpha1.KVCluster {
 	return c
 }
 
-// verdictOf is a condition in short: "False Blocked".
+// conditionSummary returns a condition's status and reason, such as "False Blocked".
 func verdictOf(c *v1alpha1.KVCluster, conditionType string) string {
 	found := meta.FindStatusCondition(c.Status.Conditions, conditionType)
 	if found == nil {
@@ -206,7 +206,7 @@ func verdictOf(c *v1alpha1.KVCluster, conditionType string) string {
 	return string(found.Status) + " " + found.Reason
 }
 
-// says waits for a condition and returns its message.
+// waitCondition waits for a condition's status and reason, and returns its message.
 func (b *bench) says(ctx context.Context, conditionType, verdict string) string {
 	GinkgoHelper()
 	Eventually(func() string { return verdictOf(b.get(ctx), conditionType) }).Should(Equal(verdict))
@@ -244,7 +244,7 @@ func (b *bench) pods(ctx context.Context) map[string]types.UID {
 	return out
 }
 
-// replaced waits until there are three pods, and none of those that there were before.
+// waitPodsReplaced waits until there are three pods, none of which is in before.
 func (b *bench) replaced(ctx context.Context, before map[string]types.UID) {
 	GinkgoHelper()
 	Eventually(func(g Gomega) {
@@ -275,7 +275,7 @@ func (l *eventLog) Eventf(_, _ runtime.Object, eventType, reason, _, note string
 	}
 }
 
-// alarms returns the warnings so far.
+// allWarnings returns the warning events so far.
 func (l *eventLog) alarms() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -288,7 +288,7 @@ func (l *eventLog) all() []string {
 	return append([]string(nil), l.reasons...)
 }
 
-// gone waits until the KVCluster is deleted.
+// waitDeleted waits until the KVCluster is deleted.
 func (b *bench) gone(ctx context.Context) {
 	GinkgoHelper()
 	Eventually(func() bool {
@@ -297,8 +297,7 @@ func (b *bench) gone(ctx context.Context) {
 	}).Should(BeTrue())
 }
 
-// collectGarbage deletes what a deleted KVCluster owned: there is no garbage
-// collector here.
+// collectGarbage deletes the dependents of a deleted KVCluster, because envtest has no garbage collector.
 func (b *bench) collectGarbage(ctx context.Context) {
 	GinkgoHelper()
 	for _, o := range []client.Object{&corev1.Service{}, &corev1.ServiceAccount{}, &corev1.Secret{}, &policyv1.PodDisruptionBudget{}} {
@@ -306,7 +305,7 @@ func (b *bench) collectGarbage(ctx context.Context) {
 	}
 }
 
-// later lets time pass for the operator, and wakes it.
+// advanceClock advances the operator's clock and triggers a reconcile pass.
 func (b *bench) later(ctx context.Context, d time.Duration) {
 	GinkgoHelper()
 	b.ahead.Add(int64(d))
@@ -316,7 +315,7 @@ func (b *bench) later(ctx context.Context, d time.Duration) {
 	Expect(client.IgnoreNotFound(api.Patch(ctx, pod, client.MergeFrom(was)))).To(Succeed())
 }
 
-// sleepUnless lets a second pass: for measuring that nothing happens in it.
+// sleepOneSecond sleeps for a second, or until ctx is canceled.
 func sleepUnless(ctx context.Context) {
 	select {
 	case <-ctx.Done():

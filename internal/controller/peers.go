@@ -8,25 +8,24 @@ import (
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
-// Peers says how the nodes of one KVCluster are talked to. It does not change.
+// Peers describes how to connect to the nodes of one KVCluster. It is immutable.
 type Peers struct {
-	// Name is the cluster's in certificates.
+	// Name is the cluster's name in certificates.
 	Name pki.Name
-	// Identity is the operator's certificate for this cluster alone, and whom it trusts there;
-	// nil: the cluster has no TLS between its nodes.
+	// Identity is the operator's certificate for this cluster, with the CAs it trusts. It is nil if the cluster has no
+	// peer TLS.
 	Identity *pki.Identity
-	// Plain: nodes that have no TLS are talked to, too. The cluster is on its way.
+	// Plain allows plaintext connections to nodes without TLS, as is needed until peer TLS is fully enabled.
 	Plain bool
 }
 
-// hearsay is what the nodes last said of themselves, by pod. Whoever did not answer is
-// missing.
+// nodeStatusCache holds the last status of each node, by pod name. Nodes whose last request failed are absent.
 type hearsay struct {
 	mu    sync.Mutex
 	nodes map[string]cluster.NodeStatus // without replicas
 }
 
-// all returns what is known of all nodes.
+// all returns a copy of the cached statuses.
 func (h *hearsay) all() map[string]cluster.NodeStatus {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -37,7 +36,7 @@ func (h *hearsay) all() map[string]cluster.NodeStatus {
 	return out
 }
 
-// listen keeps what the node of a pod says to others that ask.
+// wrap returns an Admin that caches the status responses of the pod's node.
 func (h *hearsay) listen(pod string, a cluster.Admin) cluster.Admin {
 	return &listener{Admin: a, pod: pod, to: h}
 }

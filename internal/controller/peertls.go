@@ -19,20 +19,19 @@ import (
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
-// How a running cluster gets TLS between its nodes, and how it loses it again. Each step is
-// made when all nodes say that they have made the one before, so that any of them can start
-// anew at any time:
+// Peer TLS is enabled and disabled on a running cluster in steps. Each step starts once all nodes report that they have
+// completed the previous one, so any node can restart at any time:
 //
-//	wanted  pods                        map               then
-//	yes     without certificate         -                 they are replaced, one at a time
-//	yes     have one, take both         not required      the coordinator requires TLS
-//	yes     have one                    required          new pods begin closed; nobody speaks plainly
-//	no      begin closed                not required      they are replaced by some that do not
-//	no      have one, take both         not required      they are replaced by some without
+//	wanted  pods                        map            next step
+//	yes     no certificate              -              replace the pods one at a time
+//	yes     certificate, accept both    not required   the coordinator requires TLS
+//	yes     certificate                 required       new pods start TLS-only; plaintext is unused
+//	no      start TLS-only              not required   replace them with pods that accept both
+//	no      certificate, accept both    not required   replace them with pods without a certificate
 //
-// A new cluster begins with the third line.
+// A new cluster starts at the third row.
 
-// wantsPeerTLS tells whether there should be TLS between the nodes.
+// wantsPeerTLS reports whether traffic between the nodes should use TLS.
 func (r *Reconciler) wantsPeerTLS(s *scope) bool {
 	if wish := s.kvc.Spec.PeerTLS; wish != nil {
 		return wish.Mode != v1alpha1.PeerTLSDisabled
@@ -40,13 +39,12 @@ func (r *Reconciler) wantsPeerTLS(s *scope) bool {
 	return s.kvc.Spec.Access != nil || r.defaultPeerTLS(s) == v1alpha1.PeerTLSRequired
 }
 
-// defaultPeerTLS is what holds without a word in the spec. It is settled when the operator
-// first sees a cluster, and then remembered by the status: no pod of an older one may be
-// restarted because the operator is a new one.
+// defaultPeerTLS returns the mode to use when the spec sets none. It is chosen when the operator first sees a cluster
+// and is then kept in the status, so that an operator upgrade never restarts pods.
 func (r *Reconciler) defaultPeerTLS(s *scope) v1alpha1.PeerTLSMode {
 	switch {
 	case s.kvc.Spec.Access != nil && s.kvc.Spec.PeerTLS == nil && s.before.PeerTLS.Mode == v1alpha1.PeerTLSRequired:
-		return v1alpha1.PeerTLSRequired // who opens the cluster again does not want its pods restarted
+		return v1alpha1.PeerTLSRequired // removing spec.access later must not restart pods
 	case s.before.PeerTLS.Default != "":
 		return s.before.PeerTLS.Default
 	case s.liveGuard() != nil, s.statefulSet == nil && s.before.ClusterID == "" && r.ManageSecrets:
@@ -55,7 +53,7 @@ func (r *Reconciler) defaultPeerTLS(s *scope) v1alpha1.PeerTLSMode {
 	return v1alpha1.PeerTLSDisabled
 }
 
-// liveGuard is what the StatefulSet says; nil without one.
+// liveSecurity returns the security settings of the live StatefulSet, or nil if there are none.
 func (s *scope) liveGuard() *objects.Guard {
 	if s.statefulSet == nil {
 		return nil
@@ -63,8 +61,8 @@ func (s *scope) liveGuard() *objects.Guard {
 	return objects.GuardOf(s.statefulSet)
 }
 
-// provePeers sees to it that nodes and operator have certificates. Without, the operator
-// says nothing to nodes that had TLS before.
+// reconcilePeerTLS ensures that the nodes and the operator have certificates. If the operator has none, it does not
+// fall back to plaintext for nodes that had TLS.
 func (r *Reconciler) provePeers(ctx context.Context, s *scope) error {
 	one := r.planes.of(s.kvc)
 	s.heard, s.peerTLS = one.heard.all(), r.wantsPeerTLS(s)
@@ -94,7 +92,7 @@ func (r *Reconciler) provePeers(ctx context.Context, s *scope) error {
 	return nil
 }
 
-// refuseCredentials tells of what a user can mend, and whether it was that.
+// reportCredentialError records err as a finding if the user can fix it, and reports whether it did.
 func (s *scope) refuseCredentials(err error) bool {
 	var refused refusal
 	var foreign *errNotOurs
@@ -109,8 +107,8 @@ func (s *scope) refuseCredentials(err error) bool {
 	return true
 }
 
-// certify returns who the operator is to the nodes, and keeps the Secrets with certificates.
-// s.peerSecret is the one for the nodes.
+// reconcilePeerCerts maintains the certificate Secrets and returns the operator's identity. It sets s.peerSecret to the
+// name of the nodes' Secret.
 func (r *Reconciler) certify(ctx context.Context, s *scope, one *plane) (*pki.Identity, error) {
 	wish := s.kvc.Spec.PeerTLS
 	if wish == nil {
@@ -135,7 +133,7 @@ func (r *Reconciler) certify(ctx context.Context, s *scope, one *plane) (*pki.Id
 	}
 	s.peerSecret = objects.PeerSecretName(s.kvc.Name)
 	if live := s.liveGuard(); !s.peerTLS && live.PeerSecret != s.peerSecret {
-		// On the way back from certificates that spec.peerTLS no longer names.
+		// TLS is being disabled, and spec.peerTLS no longer names the certificates in use.
 		if last := one.peers.Load(); last != nil && last.Identity != nil {
 			return last.Identity, nil
 		}
@@ -164,7 +162,8 @@ func (r *Reconciler) certify(ctx context.Context, s *scope, one *plane) (*pki.Id
 	return one.identity(operator, has), nil
 }
 
-// identity returns the one of before if it holds the same, so that connections are kept.
+// identity returns the previous Identity if the certificate data is unchanged, so that connections are kept. Otherwise
+// it returns next.
 func (one *plane) identity(next *pki.Identity, has sealed) *pki.Identity {
 	if last := one.peers.Load(); last != nil && last.Identity != nil && maps.EqualFunc(one.shows, has, bytes.Equal) {
 		return last.Identity
@@ -173,7 +172,7 @@ func (one *plane) identity(next *pki.Identity, has sealed) *pki.Identity {
 	return next
 }
 
-// readIdentity reads a certificate that the operator did not make.
+// readIdentity reads a user-provided certificate.
 func (r *Reconciler) readIdentity(ctx context.Context, s *scope, secret string, name pki.Name, role pki.Role) (*pki.Identity, sealed, error) {
 	found, err := r.secrets.get(ctx, types.NamespacedName{Namespace: s.kvc.Namespace, Name: secret})
 	if err != nil {
@@ -186,7 +185,8 @@ func (r *Reconciler) readIdentity(ctx context.Context, s *scope, secret string, 
 	return i, sealed(found.Data), err
 }
 
-// signer returns the authority of the cluster: the one that issuer names, or its own.
+// signer returns the cluster's CA: the one in the Secret named issuer or, if issuer is empty, one that the operator
+// manages.
 func (r *Reconciler) signer(ctx context.Context, s *scope, issuer string, name pki.Name) (*signer, error) {
 	now := r.Clock()
 	if issuer != "" {
@@ -236,7 +236,7 @@ func readSigner(secret *corev1.Secret, name pki.Name, now time.Time) (*signer, e
 	return sign, nil
 }
 
-// namedInstead says what to do where the operator may make no Secret.
+// suggestOwnSecret turns errNoSecret into a finding that tells the user to provide the Secret.
 func namedInstead(err error, reason, fields string) error {
 	if errors.Is(err, errNoSecret) {
 		return refusal{reason, fmt.Sprintf("%v: create the Secret yourself and reference it in %s", err, fields)}
@@ -244,7 +244,7 @@ func namedInstead(err error, reason, fields string) error {
 	return err
 }
 
-// keepNodeCertificate keeps the Secret that the pods have, and returns whom they trust.
+// ensureNodeCert creates or renews the nodes' Secret and returns the CA bundle that they trust.
 func (r *Reconciler) keepNodeCertificate(ctx context.Context, s *scope, sign *signer, said shown) ([]byte, error) {
 	secret, _, err := r.secrets.ensure(ctx, s.kvc, s.peerSecret, func() (*corev1.Secret, error) {
 		has, err := sign.forNodes(nil, said)
@@ -271,8 +271,7 @@ func (r *Reconciler) keepNodeCertificate(ctx context.Context, s *scope, sign *si
 	return secret.Data[objects.ClientCAKey], r.bridge(ctx, s, sign.name, said)
 }
 
-// bridge sees to it that pods with the certificate of one Secret and those with the next one's
-// trust each other while the first are replaced by the second.
+// ensureMutualTrust makes pods with the old and the new peer Secret trust each other during the rollout.
 func (r *Reconciler) bridge(ctx context.Context, s *scope, name pki.Name, said shown) error {
 	live := s.liveGuard()
 	if !s.peerTLS || live == nil || live.PeerSecret == s.peerSecret || len(s.pods) == 0 {
@@ -312,7 +311,7 @@ func (r *Reconciler) bridge(ctx context.Context, s *scope, name pki.Name, said s
 	return nil
 }
 
-// keepViewer keeps the Secret for kubectl kv.
+// ensureViewerCert creates or renews the Secret that kubectl kv uses.
 func (r *Reconciler) keepViewer(ctx context.Context, s *scope, sign *signer, said shown, bundle []byte) error {
 	next := func(has sealed) (sealed, error) {
 		return sign.forLooking(has, pki.RoleViewer, nodeLife, nodeRenewal, bundle, said)
@@ -331,7 +330,7 @@ func (r *Reconciler) keepViewer(ctx context.Context, s *scope, sign *signer, sai
 	return err
 }
 
-// certificateEnds remembers when the nodes' certificate ends, and warns when nobody renewed it.
+// recordCertExpiry records when the node certificate expires, and adds a warning if that is soon.
 func (s *scope) certificateEnds(nodes *pki.Identity, secret string) {
 	ends := metav1.NewTime(nodes.Expires())
 	s.peerExpires = &ends
@@ -341,7 +340,7 @@ func (s *scope) certificateEnds(nodes *pki.Identity, secret string) {
 	}
 }
 
-// shown is what the nodes of all pods last said of their certificates.
+// tlsReports returns the TLS state last reported by the node of each pod.
 func (s *scope) shown() shown {
 	out := shown{pods: len(s.pods)}
 	for _, pod := range s.pods {

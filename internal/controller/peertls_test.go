@@ -73,7 +73,7 @@ var _ = Describe("TLS between the nodes of a KVCluster", func() {
 
 	It("comes to a running cluster when the spec asks for it, and goes when it does not any more", func(ctx context.Context) {
 		b.stopOperator()
-		b.bare = true // an operator that gives no certificates
+		b.bare = true // the operator issues no certificates
 		b.startOperator()
 		b.create(ctx, "")
 		b.settles(ctx)
@@ -81,7 +81,7 @@ var _ = Describe("TLS between the nodes of a KVCluster", func() {
 		before := b.pods(ctx)
 		b.stopOperator()
 		c := b.get(ctx)
-		c.Status.PeerTLS, c.Status.Access = v1alpha1.PeerTLSStatus{}, v1alpha1.AccessStatus{} // as the first operators left it
+		c.Status.PeerTLS, c.Status.Access = v1alpha1.PeerTLSStatus{}, v1alpha1.AccessStatus{} // as written by early operator versions
 		Expect(api.Status().Update(ctx, c)).To(Succeed())
 		b.bare = false
 		b.startOperator()

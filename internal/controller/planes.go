@@ -19,53 +19,49 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// plane is the data plane of one KVCluster: its coordinator, whose heartbeats
-// run in the background.
+// coordinatorRunner runs the coordinator of one KVCluster, with its background heartbeats, and holds the state kept
+// between reconcile passes.
 type plane struct {
 	uid         types.UID
 	coordinator *coordinator.Coordinator
 	store       *recordStore
 	stop        context.CancelFunc
 
-	// peers says how the nodes are talked to, and heard what they last said. door is for
-	// those who change users. All are for everybody.
+	// These fields are safe for concurrent use. The KVUser and KVBackup reconcilers reach the nodes through nodeClient.
 	peers atomic.Pointer[Peers]
 	heard hearsay
 	door  atomic.Pointer[door]
 	dial  func(coordinator.Seat) cluster.Admin
-	// backups is what the nodes last said of them. Also for everybody.
+	// backups is also safe for concurrent use.
 	backups backupNews
-	// shows is the operator's certificate in peers, and said what the nodes know of users.
-	// As status.
+	// The remaining fields are accessed only by reconcile passes for this KVCluster, which run one at a time.
+	//
+	// operatorCert is the certificate data behind peers. accessSync is the last user change sent.
 	shows sealed
 	said  said
 
-	// status is the last status that was written. Only the pass over this
-	// KVCluster touches it, and passes run one at a time.
+	// status is the last status written.
 	status writtenStatus
-	// last is what the coordinator saw last, nil before it looked. lasting is since
-	// when something has been so. restarted is the pod that was last told to go,
-	// replaced the nodes whose volumes were replaced on purpose, and noPod what
-	// Kubernetes says of pods that it does not make. All as status.
+	// last is the coordinator's last result, or nil. restarted is the pod last removed for a restart. replaced holds
+	// the nodes whose volumes were replaced on purpose. podFailure is why Kubernetes does not create pods.
 	last      *coordinator.Result
 	lasting   lasting
 	restarted types.UID
 	replaced  map[cluster.NodeID]bool
 	noPod     podEvent
-	// sought is the search for what a new cluster begins with; nil before it. As status.
+	// backupSearch is the last search for the backup to restore, or nil.
 	sought *sought
-	// ownersFixed are the objects whose owner references the operator may not change. As status.
+	// ownersFixed holds the objects whose owner references the operator may not change.
 	ownersFixed map[types.UID]bool
 }
 
-// writtenStatus remembers a write of the status: when, and what it made of what.
+// writtenStatus records the last status write: its time, and the status before and after it.
 type writtenStatus struct {
 	at       time.Time
 	from, to v1alpha1.KVClusterStatus
 }
 
-// seen returns the status as it is by now, given what the cache says, which may
-// be what was there before the last write.
+// current returns the up-to-date status, given a cached one that may predate the last write.
 func (w *writtenStatus) seen(cached v1alpha1.KVClusterStatus) v1alpha1.KVClusterStatus {
 	if !w.at.IsZero() && equality.Semantic.DeepEqual(cached, w.from) {
 		return *w.to.DeepCopy()
@@ -73,11 +69,11 @@ func (w *writtenStatus) seen(cached v1alpha1.KVClusterStatus) v1alpha1.KVCluster
 	return cached
 }
 
-// planes has one plane for each KVCluster. It is a manager.Runnable: it stops
-// all of them, and waits, when the manager ends.
+// runnerSet holds one runner per KVCluster. It is a manager.Runnable that stops all runners and waits for them when the
+// manager shuts down.
 type planes struct {
 	reconciler *Reconciler
-	// wake carries the KVClusters that a heartbeat found worth a pass.
+	// wake receives the KVClusters for which a heartbeat detected a change.
 	wake chan event.GenericEvent
 
 	mu      sync.Mutex
@@ -103,8 +99,8 @@ func (p *planes) Start(ctx context.Context) error {
 	return nil
 }
 
-// of returns the plane of a KVCluster, and starts it if there is none. A
-// KVCluster that was deleted and made again under its name gets a new one.
+// getOrStart returns the runner of a KVCluster, starting it if necessary. A KVCluster that was recreated under the same
+// name gets a new runner.
 func (p *planes) of(kvc *v1alpha1.KVCluster) *plane {
 	key := client.ObjectKeyFromObject(kvc)
 	p.mu.Lock()
@@ -121,8 +117,7 @@ func (p *planes) of(kvc *v1alpha1.KVCluster) *plane {
 	return one
 }
 
-// status returns the memory of the status of a KVCluster; one that is thrown
-// away when the KVCluster has no plane.
+// status returns the record of a KVCluster's last status write, or a throwaway value if it has no runner.
 func (p *planes) status(key types.NamespacedName) *writtenStatus {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -132,7 +127,7 @@ func (p *planes) status(key types.NamespacedName) *writtenStatus {
 	return &writtenStatus{}
 }
 
-// start makes a plane and its goroutines. The caller holds mu.
+// start creates a runner and starts its goroutines. p.mu must be held.
 func (p *planes) start(key types.NamespacedName, kvc *v1alpha1.KVCluster) *plane {
 	r := p.reconciler
 	log := ctrl.Log.WithName("coordinator").WithValues("namespace", key.Namespace, "kvcluster", key.Name)
@@ -172,7 +167,7 @@ func (p *planes) start(key types.NamespacedName, kvc *v1alpha1.KVCluster) *plane
 	return one
 }
 
-// stop ends the plane of a KVCluster that is gone.
+// stop stops the runner of a deleted KVCluster.
 func (p *planes) stop(key types.NamespacedName) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

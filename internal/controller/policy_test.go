@@ -21,7 +21,7 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/objects"
 )
 
-// as is a client of somebody else.
+// clientAs returns a client that impersonates user.
 func as(user string, groups ...string) client.Client {
 	GinkgoHelper()
 	config := rest.CopyConfig(apiConfig)
@@ -49,7 +49,7 @@ var _ = Describe("The policy for StatefulSets of KVClusters", func() {
 			ObjectMeta: metav1.ObjectMeta{Name: policy.Name},
 			Spec: admissionv1.ValidatingAdmissionPolicyBindingSpec{
 				PolicyName: policy.Name, ValidationActions: []admissionv1.ValidationAction{admissionv1.Deny},
-				// The other specs of this suite are not to notice.
+				// Do not affect the other specs of the suite.
 				MatchResources: &admissionv1.MatchResources{NamespaceSelector: &metav1.LabelSelector{MatchLabels: map[string]string{corev1.LabelMetadataName: ns}}},
 			},
 		}
@@ -63,8 +63,8 @@ var _ = Describe("The policy for StatefulSets of KVClusters", func() {
 		set := &appsv1.StatefulSet{}
 		Expect(api.Get(ctx, client.ObjectKey{Namespace: ns, Name: "demo"}, set)).To(Succeed())
 
-		// The API server takes a moment to learn of a policy. What it lets through until
-		// then must change nothing, or the next try would be no change.
+		// The API server takes a moment to load a policy. Use a dry run, because a request admitted before then would
+		// turn the next attempt into a no-op.
 		admin := as("admin")
 		scaled := func() error { return scaleTo(ctx, admin, set, 1, client.DryRunAll) }
 		Eventually(scaled).Should(MatchError(ContainSubstring("To scale it, run: kubectl scale kvcluster/demo --namespace " + ns + " --replicas=1")))

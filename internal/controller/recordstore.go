@@ -19,16 +19,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// recordStore keeps the coordinator's record in a ConfigMap, which etcd keeps on
-// stable storage and which only changes by compare and swap (resourceVersion).
+// recordStore stores the coordinator's record in a ConfigMap, which is durable in etcd and is updated only by
+// compare-and-swap on its resourceVersion.
 //
-// A KVCluster that once had a record (status.clusterID) and has none now is not
-// a new cluster: Load fails, and nothing is started on its volumes.
+// A KVCluster that once had a record (status.clusterID is set) and has lost it is not treated as new: Load fails, and
+// no cluster is initialized on its volumes.
 //
-// The ConfigMap has no owner, like the volumes that it describes: see retain.go.
+// Like the volumes it describes, the ConfigMap has no owner. See retain.go.
 type recordStore struct {
 	client client.Client
-	reader client.Reader // without a cache: a stale record helps nobody
+	reader client.Reader // uncached, to avoid stale records
 	clock  func() time.Time
 	key    types.NamespacedName
 
@@ -36,19 +36,18 @@ type recordStore struct {
 	owner       types.UID // of the KVCluster
 	annotations map[string]string
 	labels      map[string]string
-	clusterID   string // status.clusterID: not empty once there was a record
-	// known is the record as last loaded or saved, nil when that is not known.
-	// Heartbeats ask for the record every second and this process is the only
-	// one that writes it, so it is read again only once in a while; a wrong idea
-	// of it is found out by Save at the latest, which then forgets it.
+	clusterID   string // status.clusterID; set once a record has existed
+	// cached is the record as last loaded or saved, or nil. Heartbeats load the record every second and this process is
+	// its only writer, so it is reread only after recordCacheTTL. If the copy is stale, Save fails with a conflict and
+	// drops it.
 	known     *coordinator.Record
 	knownFrom time.Time
-	orphan    bool      // a deleted KVCluster left it, and nobody has written it since
+	orphan    bool      // left by a deleted KVCluster and not written since
 	uid       types.UID // of the ConfigMap; empty if there is none, or it is not this cluster's
 	owned     bool      // an earlier release made the KVCluster its owner
 }
 
-// recordTrust is how long a record is taken to be as it was read.
+// recordCacheTTL is how long a cached record is used.
 const recordTrust = 30 * time.Second
 
 var _ coordinator.Store = (*recordStore)(nil)
@@ -65,8 +64,7 @@ func newRecordStore(c client.Client, reader client.Reader, kvc *v1alpha1.KVClust
 	return s
 }
 
-// remember tells the store that the cluster has been started under that ID. It
-// never forgets.
+// setClusterID records the ID under which the cluster was initialized. An empty ID is ignored.
 func (s *recordStore) remember(clusterID string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -137,7 +135,7 @@ func (s *recordStore) Save(ctx context.Context, r *coordinator.Record) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.known = nil // until it is known to be saved
+	s.known = nil // until the write is known to have succeeded
 	if r.Version == "" {
 		err = s.client.Create(ctx, cm, client.FieldOwner(fieldOwner))
 	} else {
@@ -155,7 +153,7 @@ func (s *recordStore) Save(ctx context.Context, r *coordinator.Record) error {
 	return nil
 }
 
-// object returns name and UID of the ConfigMap as it was last read or written; nil if there is none.
+// object returns the name and UID of the ConfigMap as last read or written, or nil if there is none.
 func (s *recordStore) object() *corev1.ConfigMap {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -180,16 +178,16 @@ func (s *recordStore) disown(ctx context.Context) error {
 	return s.Save(ctx, r)
 }
 
-// inherited tells whether the record is that of a deleted KVCluster.
+// inherited reports whether the record was left by a deleted KVCluster.
 func (s *recordStore) inherited() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.orphan
 }
 
-// checkOwner refuses a ConfigMap that is somebody else's, or that goes away with
-// an earlier KVCluster of this name. One without an owner is this cluster's, or was
-// retained with the volumes of such a KVCluster and is taken over.
+// checkOwner rejects a ConfigMap that has another owner or is being deleted with an earlier KVCluster of the same name.
+// An ownerless one with the cluster's labels is either this cluster's or was retained with an earlier one's volumes,
+// and is adopted.
 func (s *recordStore) checkOwner(cm *corev1.ConfigMap) error {
 	ref := metav1.GetControllerOf(cm)
 	switch {

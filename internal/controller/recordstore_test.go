@@ -72,7 +72,7 @@ var _ = Describe("The record of a cluster", func() {
 		save(ctx)
 		first, err := s.Load(ctx)
 		Expect(err).NotTo(HaveOccurred())
-		first.Map.Revision = 99 // what was handed out is a copy
+		first.Map.Revision = 99 // must not affect the cached record
 		Expect(api.Delete(ctx, live(ctx))).To(Succeed())
 		again, err := s.Load(ctx)
 		Expect(err).NotTo(HaveOccurred())

@@ -14,12 +14,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// annotationReplace on a pod asks for an empty volume in place of the one that it
-// has. Its value is "true".
+// annotationReplace, set to "true" on a pod, requests that its volume be replaced with an empty one.
 const annotationReplace = "ringkv.dev/replace-volume"
 
-// toReplace is the pod whose volume is to be replaced next; nil for none. One that
-// was begun with goes before all others.
+// toReplace returns the next pod whose volume should be replaced, or nil. A replacement in progress takes priority.
 func (s *scope) toReplace() *corev1.Pod {
 	var next *corev1.Pod
 	for _, n := range slices.Sorted(maps.Keys(s.pods)) {
@@ -35,11 +33,10 @@ func (s *scope) toReplace() *corev1.Pod {
 	return next
 }
 
-// replaceVolume deletes the volume of such a pod, and then the pod, when fresh proof
-// says that every copy on it exists elsewhere. The claim goes first: it stays until
-// the pod is gone, and then the StatefulSet makes a new one. An operator that dies in
-// between is followed by one that finds the claim being deleted and goes on, by the
-// same proof.
+// replaceVolume deletes the claim of an annotated pod and then the pod, once there is fresh proof that all its replicas
+// exist elsewhere. The claim is deleted first: it remains until the pod is gone, and the StatefulSet then creates a new
+// one. If the operator crashes in between, its successor finds the terminating claim and continues under the same
+// proof.
 func (r *Reconciler) replaceVolume(ctx context.Context, s *scope) error {
 	pod := s.toReplace()
 	if pod == nil {
@@ -59,7 +56,7 @@ func (r *Reconciler) replaceVolume(ctx context.Context, s *scope) error {
 	}
 	waits := coordinator.Why(proof.Proof)
 	if waits == "" {
-		// The cache may be behind, and another pod may have gone meanwhile.
+		// The cache may be stale, and another pod may have been deleted in the meantime.
 		if err := r.observePods(ctx, r.Reader, s); err != nil {
 			return err
 		}
@@ -87,8 +84,8 @@ func (r *Reconciler) replaceVolume(ctx context.Context, s *scope) error {
 	return nil
 }
 
-// othersMissing says which other pod or volume is missing or goes away; empty for
-// none. Volumes that wait for their turn here do not count.
+// othersMissing describes another pod or volume that is missing or being deleted, or returns "". Volumes queued for
+// replacement do not count.
 func (s *scope) othersMissing(pod string) string {
 	for n := range s.liveReplicas() {
 		name, other, claim := objects.PodName(s.kvc.Name, n), s.pods[n], s.claims[n]
@@ -105,9 +102,8 @@ func (s *scope) othersMissing(pod string) string {
 	return ""
 }
 
-// takeAway makes room for a new pod. One that serves nothing is deleted, others are
-// evicted, so that the disruption budget holds against a drain at the same moment.
-// It returns what it has to wait for, if anything.
+// removePod removes a pod so that the StatefulSet recreates it. A broken pod is deleted. Any other is evicted, so that
+// the disruption budget protects against a concurrent drain. If the pod cannot be removed yet, waitReason says why.
 func (r *Reconciler) takeAway(ctx context.Context, pod *corev1.Pod, broken bool) (waits string, err error) {
 	if broken {
 		err = r.Delete(ctx, pod, client.Preconditions{UID: &pod.UID})
@@ -116,7 +112,7 @@ func (r *Reconciler) takeAway(ctx context.Context, pod *corev1.Pod, broken bool)
 	}
 	switch {
 	case apierrors.IsNotFound(err), apierrors.IsConflict(err):
-		return "", nil // it is another pod by now
+		return "", nil // the pod was already replaced
 	case apierrors.IsTooManyRequests(err):
 		return "the PodDisruptionBudget does not allow an eviction right now", nil
 	case err != nil:

@@ -12,36 +12,35 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// restart is what to do next to bring all pods to the StatefulSet's template.
+// restartPlan is the next step in updating the pods to the StatefulSet's template.
 type restart struct {
-	pod *corev1.Pod // to be replaced now; nil for none
-	// broken pods are deleted: they serve nothing. Others are evicted, so that
-	// the disruption budget holds against a drain at the same moment. Either
-	// way the node gives its leaderships away before it stops.
+	pod *corev1.Pod // the pod to replace now, or nil
+	// broken is true if pod serves nothing and can be deleted. Otherwise it is evicted, so that the disruption budget
+	// protects against a concurrent drain. Either way, the node transfers its leaderships before it stops.
 	broken bool
 	// pending are the pods that still run an older template.
 	pending []string
-	// waiting says what the next restart waits for.
+	// waiting is the reason why the next restart is delayed.
 	waiting string
 }
 
-// planRestart chooses the next pod to be replaced, at most one:
+// planRestart chooses at most one pod to replace:
 //
-//	pod's template  pod             all others           then
-//	current         -               -                    nothing
-//	older           being deleted   -                    wait until it is back
-//	older           broken          -                    delete it, it cannot get worse
-//	older           not ready       there is no map yet  delete it, it has no data
-//	older           serves          all ready, and every evict the one with the
-//	                                partition full       highest ordinal
-//	older           serves          otherwise            wait
+//	template  pod            rest of the cluster    action
+//	current   -              -                      none
+//	older     being deleted  -                      wait until it is back
+//	older     broken         -                      delete it; it serves nothing
+//	older     not ready      no cluster map yet     delete it; it has no data
+//	older     serving        all pods ready, all    evict the pod with the
+//	                         replicas in sync       highest ordinal
+//	older     serving        otherwise              wait
 //
-// Broken is a pod that is not ready by the kubelet's word and does not answer
-// the operator either: one observer alone may be the one that is cut off.
+// A pod is broken if the kubelet reports it not ready and it does not respond to the operator either. A single observer
+// could be the one that is partitioned.
 func planRestart(sts *appsv1.StatefulSet, pods map[int]*corev1.Pod, plane *coordinator.Result) restart {
 	var out restart
 	if sts == nil || sts.Status.ObservedGeneration < sts.Generation || sts.Status.UpdateRevision == "" {
-		return out // the StatefulSet does not know its own template yet
+		return out // the StatefulSet controller has not observed the template yet
 	}
 	ordinals := slices.Sorted(maps.Keys(pods))
 	slices.Reverse(ordinals)
@@ -80,20 +79,19 @@ func planRestart(sts *appsv1.StatefulSet, pods map[int]*corev1.Pod, plane *coord
 	return out
 }
 
-// answers tells whether the node of a pod answers the coordinator.
+// isNodeUp reports whether the pod's node responds to the coordinator.
 func answers(plane *coordinator.Result, pod string) bool {
 	return plane != nil && slices.ContainsFunc(plane.Members, func(m coordinator.MemberStatus) bool { return m.Name == pod && m.Up })
 }
 
-// podReady tells whether the kubelet calls the pod ready.
+// podReady reports whether the pod's Ready condition is True.
 func podReady(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	})
 }
 
-// byOrdinal sorts pods and claims of a cluster by their ordinal. Names of
-// another form are left out.
+// byOrdinal indexes pods or claims by ordinal, skipping those whose names have none.
 func byOrdinal[T any](items []T, name func(*T) string, ordinal func(string) (int, bool)) map[int]*T {
 	out := map[int]*T{}
 	for i := range items {

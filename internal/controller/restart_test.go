@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// rolling is three pods, of which those named run an older template.
+// newRollout returns a cluster of three pods, in which those named in old run an older template.
 func rolling(old ...string) (*appsv1.StatefulSet, map[int]*corev1.Pod, *coordinator.Result) {
 	sts := &appsv1.StatefulSet{Spec: appsv1.StatefulSetSpec{Replicas: ptr.To[int32](3)}, Status: appsv1.StatefulSetStatus{UpdateRevision: "new"}}
 	plane := &coordinator.Result{Initialized: true, ClusterID: "c", Health: coordinator.Health{Partitions: 64, Available: 64, Full: 64}}

@@ -17,21 +17,20 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// How a cluster begins with a backup (spec.restore):
+// How a cluster is initialized from a backup (spec.restore) depends on its record:
 //
-//	the record has   then
-//	no map           one of the empty nodes finds the backup. Until it has, there is no first
-//	                 map, so the cluster never starts empty instead
-//	a map            it says what the nodes load; spec.restore is ignored from here on
-//	an earlier map   it is that of a deleted KVCluster of this name, whose volumes are still
-//	                 there. If that did not begin with the same backup, no pod starts before
-//	                 somebody decides which data is wanted
+//	record          behavior
+//	no map          One of the empty nodes searches for the backup. No map is created until it is
+//	                found, so the cluster cannot start empty by accident.
+//	a map           The map says what the nodes load. spec.restore is ignored from then on.
+//	inherited map   The map and volumes belong to a deleted KVCluster with this name. Unless it was
+//	                restored from the same backup, no pod starts until the user chooses which data to keep.
 //
-// With ifNoBackup: StartEmpty the cluster starts empty if a node has read the location and found no backup, and
-// an earlier map is simply used: retained volumes are newer than their backups.
+// With ifNoBackup: StartEmpty, the cluster starts empty if a node has read the location and found no backup. An
+// inherited map is then always used, because retained volumes are newer than their backups.
 
-// decideRestore returns what the first map should say of a restore. blocked says why there must be
-// no first map yet; nil if there may be one.
+// decideRestore returns the restore to record in the first cluster map. If that map must not be created yet, blocked
+// gives the reason.
 func (r *Reconciler) decideRestore(ctx context.Context, s *scope, one *plane, record *coordinator.Record) (restore *cluster.Restore, blocked *coordinator.Blocked) {
 	spec := s.kvc.Spec.Restore
 	if m := record.Map; m != nil {
@@ -46,7 +45,7 @@ func (r *Reconciler) decideRestore(ctx context.Context, s *scope, one *plane, re
 		}
 		return m.Restore, nil
 	}
-	if spec == nil || s.atRest() { // without nodes there is no map either
+	if spec == nil || s.atRest() { // without nodes, no map is created
 		return nil, nil
 	}
 	if spec.SecretName != "" {
@@ -84,7 +83,7 @@ func (r *Reconciler) decideRestore(ctx context.Context, s *scope, one *plane, re
 	return &found.Restore, nil
 }
 
-// begunWith tells whether a cluster began with what a wish asks for.
+// restoredFrom reports whether the cluster was initialized from the requested backup.
 func begunWith(m *cluster.Map, wish cluster.RestoreWish) bool {
 	began := m.Restore
 	// The map does not have the source's name, so a selection by name cannot be confirmed.
@@ -94,11 +93,11 @@ func begunWith(m *cluster.Map, wish cluster.RestoreWish) bool {
 		(wish.At == 0 || began.Until == 0 || wish.At == began.Until)
 }
 
-// restorePlace is what pods need for what the cluster begins with, until it has begun.
+// restoreMounts returns the mounts that pods need to read the backup until the restore has finished.
 func (s *scope) restorePlace() objects.Place {
 	switch wish := s.kvc.Spec.Restore; {
 	case s.plane == nil && s.statefulSet != nil:
-		return objects.RestoreOf(s.statefulSet) // nothing is known, so nothing is changed
+		return objects.RestoreOf(s.statefulSet) // the state is unknown, so change nothing
 	case wish == nil, s.plane != nil && s.plane.ClusterID != "" && s.restoring == nil:
 		return objects.Place{}
 	default:
@@ -108,7 +107,8 @@ func (s *scope) restorePlace() objects.Place {
 	}
 }
 
-// preview looks at the nodes and does nothing, as long as there must be no first map.
+// observeOnly observes the nodes without acting. It replaces the coordinator's tick while the first map must not be
+// created.
 func (r *Reconciler) preview(ctx context.Context, s *scope, one *plane, why coordinator.Blocked) error {
 	seen, err := one.coordinator.Plan(ctx)
 	s.heard = one.heard.all()
@@ -124,15 +124,15 @@ func (r *Reconciler) preview(ctx context.Context, s *scope, one *plane, why coor
 	return nil
 }
 
-// restoring is how far the nodes are with what the cluster begins with.
+// restoreProgress is the progress of the initial restore across all nodes.
 type restoring struct {
 	backup  string
 	percent int
-	left    time.Duration // 0: not known
-	nodes   int           // that have all of it
+	left    time.Duration // 0 if unknown
+	nodes   int           // nodes that have finished
 }
 
-// watchRestore fills in how far a restore is that is under way.
+// updateRestoreProgress computes the progress of a running restore.
 func (s *scope) watchRestore(one *plane, m *cluster.Map, now time.Time) {
 	s.mapRestore = m.Restore
 	under := m.Restore != nil && !m.Restore.Finished
@@ -161,7 +161,7 @@ func (s *scope) watchRestore(one *plane, m *cluster.Map, now time.Time) {
 	s.restoring = out
 }
 
-// restoreStatus is what the status says of it; nil for a cluster that began empty.
+// restoreStatus builds status.restore. It returns nil for a cluster that started empty.
 func (s *scope) restoreStatus(one *plane, now time.Time) *v1alpha1.RestoreStatus {
 	var search sought
 	if one != nil && one.sought != nil {
@@ -194,7 +194,7 @@ func (s *scope) restoreStatus(one *plane, now time.Time) *v1alpha1.RestoreStatus
 	return out
 }
 
-// restoringMessage says how far a restore is.
+// restoringMessage describes the progress of a restore.
 func (s situation) restoringMessage() string {
 	p := s.restoring
 	message := fmt.Sprintf("%d of %d nodes have restored backup %s, %d%% read", p.nodes, len(s.pods), p.backup, p.percent)

@@ -16,22 +16,22 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// findAgain is how long after a failure the backup is looked for again.
+// backupRetryInterval is the delay before retrying a failed backup search or request.
 const findAgain = 30 * time.Second
 
 // mostCandidates bounds status.restore.candidates.
 const mostCandidates = 50
 
-// sought is the search for the backup that a cluster is to begin with.
+// backupSearch is the result of a search for the backup to restore.
 type sought struct {
 	wish       cluster.RestoreWish
 	found      *cluster.FoundBackup
-	why        coordinator.Blocked // there is none yet
+	why        coordinator.Blocked // why found is nil
 	candidates []v1alpha1.BackupSource
 	at         time.Time
 }
 
-// restoreWish translates spec.restore.
+// restoreRequest converts spec.restore.
 func restoreWish(kvc *v1alpha1.KVCluster) cluster.RestoreWish {
 	spec := kvc.Spec.Restore
 	wish := cluster.RestoreWish{
@@ -47,13 +47,13 @@ func restoreWish(kvc *v1alpha1.KVCluster) cluster.RestoreWish {
 	return wish
 }
 
-// honors tells whether a node's build does all that a wish asks for.
+// supportsRequest reports whether a node's version supports all options of a restore request.
 func honors(node cluster.NodeStatus, wish cluster.RestoreWish) bool {
 	return wish.Cluster == "" || node.BatchFormat >= formats.RestoreSelection
 }
 
-// find has one of the empty nodes look for the backup. A search that takes longer than the call continues in the node, and the next
-// call gets its result.
+// searchBackup asks one of the empty nodes to find the backup. A search that outlasts the call continues on the node,
+// and the next call gets its result.
 func (r *Reconciler) find(ctx context.Context, s *scope, one *plane, wish cluster.RestoreWish) *sought {
 	out := &sought{wish: wish, at: r.Clock()}
 	way := &door{dial: one.dial, patience: backupTimeout}
@@ -85,7 +85,7 @@ func (r *Reconciler) find(ctx context.Context, s *scope, one *plane, wish cluste
 			out.candidates = r.candidates(ctx, s, way, wish.Place)
 		}
 	default:
-		out.at = out.at.Add(2*time.Second - findAgain) // the nodes are about to start, or still search
+		out.at = out.at.Add(2*time.Second - findAgain) // retry soon: the nodes are starting or still searching
 		out.why = coordinator.Blocked{Reason: coordinator.ReasonWaitingForNodes, Message: "no node has found the backup yet: " + err.Error()}
 	}
 	return out
@@ -98,7 +98,8 @@ func ofCluster(i cluster.Identity) string {
 	return " of " + i.String()
 }
 
-// candidates lists the clusters in a location. If that fails the status keeps its list: the condition names them, too.
+// candidates lists the clusters in a backup location. On failure it returns the list already in the status; the
+// condition also names them.
 func (r *Reconciler) candidates(ctx context.Context, s *scope, way *door, place cluster.BackupPlace) (out []v1alpha1.BackupSource) {
 	list := func(ctx context.Context, n cluster.BackupLister) (*cluster.BackupLocation, error) {
 		return n.ListLocation(ctx, cluster.ListLocation{Place: place, ForRestore: true})

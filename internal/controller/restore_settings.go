@@ -27,7 +27,8 @@ func identityOf(kvc *v1alpha1.KVCluster) cluster.Identity {
 	return cluster.Identity{Namespace: kvc.Namespace, Name: kvc.Name}
 }
 
-// restoreSettings returns why the restore must not start yet; nil if it may.
+// restoreSettings applies the settings recorded in the backup, if requested. It returns why the restore must not start
+// yet, or nil.
 func (r *Reconciler) restoreSettings(ctx context.Context, s *scope, found *cluster.FoundBackup) *coordinator.Blocked {
 	waiting := &coordinator.Blocked{
 		Reason: coordinator.ReasonWaitingForNodes, Message: "updating the pods with the settings of backup " + found.Restore.Backup,
@@ -44,7 +45,8 @@ func (r *Reconciler) restoreSettings(ctx context.Context, s *scope, found *clust
 	}
 	next, wanted := s.kvc.DeepCopy(), strings.Split(strings.ReplaceAll(names, " ", ""), ",")
 	if next.Spec.Backup == nil && slices.Contains(wanted, objects.SettingBackup) && found.Backup.Identity == identityOf(s.kvc) {
-		// It replaces the cluster that made the backup. Under any other name it is a trial, and makes no backups unasked.
+		// This cluster replaces the one that took the backup. A restore under another name is treated as a trial and
+		// takes no backups unless configured to.
 		next.Spec.Backup = &v1alpha1.BackupSpec{BackupPlace: next.Spec.Restore.BackupPlace}
 	}
 	err := objects.RestoreSettings(&next.Spec, recorded, wanted)
@@ -64,7 +66,7 @@ func (r *Reconciler) restoreSettings(ctx context.Context, s *scope, found *clust
 	return waiting
 }
 
-// podsMatchSpec tells whether pods and volumes have the settings that a backup can change.
+// podsMatchSpec reports whether the pods and volumes match the spec in all settings that a backup can change.
 func (s *scope) podsMatchSpec() bool {
 	set := s.statefulSet
 	if set == nil || set.Status.ObservedGeneration < set.Generation || s.volumesTooSmall() || !s.podsReachBackups() ||
@@ -79,7 +81,7 @@ func (s *scope) podsMatchSpec() bool {
 	return len(s.restart.doomed) == 0
 }
 
-// volumesTooSmall tells whether the volumes that were created for a restore are smaller than the restored storage.size.
+// volumesTooSmall reports whether the volumes created for a restore are smaller than the restored storage.size.
 func (s *scope) volumesTooSmall() bool {
 	if s.statefulSet == nil || s.kvc.Spec.Restore == nil || s.kvc.Annotations[objects.AnnotationSettingsRestored] == "" ||
 		s.inheritedVolumes() {

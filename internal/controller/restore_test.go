@@ -36,7 +36,7 @@ var _ = Describe("A restore", func() {
 	})
 	const place = `url: "s3://acme/shop", secretName: bucket`
 
-	// backedUp adds a backup of an earlier KVCluster of this namespace.
+	// backedUp adds a backup of an earlier KVCluster in this namespace.
 	backedUp := func(id, name string) {
 		spec := &v1alpha1.KVClusterSpec{
 			Nodes: 2, ReplicationFactor: 2, Databases: v1alpha1.DatabasesWhole, Image: "from-the-bucket",
@@ -59,7 +59,7 @@ var _ = Describe("A restore", func() {
 		Eventually(func() string { return b.get(ctx).Status.ClusterID }).ShouldNot(BeEmpty())
 		pods := b.pods(ctx)
 		b.settles(ctx)
-		// A pass that has seen the finished restore has written the template.
+		// Force a pass that sees the finished restore and applies the template.
 		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Rebalance.MaxConcurrentMoves++ })
 		b.settles(ctx)
 		Expect(objects.RestoreOf(b.statefulSet(ctx))).To(Equal(objects.Place{SecretName: "bucket", Awaited: true}), "the template is unchanged")

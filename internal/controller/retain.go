@@ -28,7 +28,7 @@ import (
 //
 // The garbage collector keeps an object that has an owner left, and only removes the reference to the KVCluster.
 
-// prepareForDeletion makes those arrangements.
+// prepareForDeletion sets up the ownership and annotations described above.
 func (r *Reconciler) prepareForDeletion(ctx context.Context, s *scope) error {
 	var failures []error
 	for _, claim := range s.claims {
@@ -74,7 +74,7 @@ func peerSecrets(s *scope) (keys []types.NamespacedName) {
 	return keys
 }
 
-// releaseDependents leaves to the garbage collector what was kept for the final backup.
+// releaseDependents lets the garbage collector delete the objects that were kept for the final backup.
 func (r *Reconciler) releaseDependents(ctx context.Context, s *scope, record *corev1.ConfigMap) error {
 	if record == nil {
 		return nil

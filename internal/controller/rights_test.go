@@ -13,7 +13,7 @@ import (
 )
 
 var _ = Describe("The operator's rights", func() {
-	// All specs here run the operator under these rights, so they are enough.
+	// The other specs run the operator with these permissions, which shows that they are sufficient.
 	It("end at what it does", func(ctx context.Context) {
 		operator, err := client.NewWithWatch(operatorConfig, client.Options{Scheme: scheme})
 		Expect(err).NotTo(HaveOccurred())

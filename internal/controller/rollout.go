@@ -9,8 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// restartPods replaces at most one pod that runs an older template. See
-// planRestart. A node that is told to stop hands its leaderships over first.
+// restartPods replaces at most one pod that runs an older template; see planRestart. A node transfers its leaderships
+// before it stops.
 func (r *Reconciler) restartPods(ctx context.Context, s *scope) error {
 	if s.restart.stopped {
 		return nil
@@ -21,7 +21,7 @@ func (r *Reconciler) restartPods(ctx context.Context, s *scope) error {
 	}
 	pod, one := s.restart.pod, r.planes.of(s.kvc)
 	if pod == nil || pod.UID == one.restarted {
-		return nil // told already, and the cache is behind
+		return nil // nothing to do, or already removed and the cache is stale
 	}
 	if pod == s.toReplace() {
 		s.restart.waiting = pod.Name + " must get its new volume first"

@@ -11,31 +11,28 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// Three numbers make the size of a cluster:
+// Three numbers describe the size of a cluster:
 //
-//	spec.nodes            what is wanted
-//	members of the map    what is true: who may hold data
-//	StatefulSet.replicas  follows: raised first when growing, lowered last
+//	spec.nodes            the desired size
+//	members of the map    the actual size: the nodes that may hold data
+//	StatefulSet.replicas  raised first when scaling out, lowered last when scaling in
 //
-// A StatefulSet removes its highest ordinal first, so replicas goes down only
-// over a run of the highest ordinals that may all go, each for a reason that is
-// positive evidence (see departure). Whoever scales the StatefulSet by hand is
-// corrected by the same rule: up again as far as there are members, down again
-// as far as there is proof.
+// A StatefulSet removes its highest ordinal first, so replicas is lowered only past consecutive highest ordinals that
+// are each proven safe to remove (see departure). Manual scaling of the StatefulSet is corrected by the same rule: up
+// to cover all members, and down as far as there is proof.
 
-// departure is why the pod of an ordinal may go.
+// departure is the evidence that the pod with an ordinal can be removed.
 type departure struct {
 	ordinal int
 	why     string
-	// empty is true if the volume is proven to hold nothing that the cluster
-	// needs by the node's own word, or has never been written. Only then may the
-	// volume go with the pod.
+	// empty is true if the node itself reported that its volume holds nothing the cluster needs, or if the volume was
+	// never written. Only then may the volume be deleted with the pod.
 	empty bool
-	node  cluster.NodeID // as which the node said so; may be empty
+	node  cluster.NodeID // the reporting node; may be empty
 }
 
-// replicas is how many pods the StatefulSet should have. live is what it has
-// now; members are the ordinals of all members of the map, whatever their state.
+// replicas returns the desired replica count of the StatefulSet. live is its current count, and members are the
+// ordinals of all members of the map, in any state.
 func replicas(wanted, live int, members []int, departures []departure) int {
 	n := max(wanted, live)
 	for _, m := range members {
@@ -47,13 +44,12 @@ func replicas(wanted, live int, members []int, departures []departure) int {
 	return n
 }
 
-// departures lists the ordinals whose pods may go:
+// departures returns the ordinals whose pods can be removed:
 //
-//   - those that the coordinator has proven to be empty and not needed, or
-//   - those of seats that are in no map and whose node has never run: their
-//     containers never started, and every partition is full without them. It is
-//     how a pod that cannot be scheduled, or that has no image, is given up
-//     again; it cannot speak for itself.
+//   - those that the coordinator has proven to be empty and unneeded, and
+//   - non-members whose containers never started, provided that every partition
+//     is fully replicated without them. This covers pods that cannot be scheduled
+//     or cannot pull their image, and so never report a status.
 func departures(name string, seats []coordinator.Seat, plane *coordinator.Result, pods map[int]*corev1.Pod, claims map[int]*corev1.PersistentVolumeClaim) []departure {
 	if plane == nil {
 		return nil
@@ -83,8 +79,8 @@ func departures(name string, seats []coordinator.Seat, plane *coordinator.Result
 	return out
 }
 
-// neverRan tells whether no container of the pod has ever been started. A pod
-// that is not there proves nothing: it may have run before.
+// neverRan reports whether no container of the pod has ever started. It returns false for a missing pod, which may have
+// run before.
 func neverRan(pod *corev1.Pod) bool {
 	if pod == nil || pod.Status.Phase != corev1.PodPending {
 		return false
@@ -97,12 +93,12 @@ func neverRan(pod *corev1.Pod) bool {
 	return true
 }
 
-// memberOrdinals are the ordinals of the seats that the map names.
+// memberOrdinals returns the sorted ordinals of the members of the cluster map.
 func memberOrdinals(name string, members []coordinator.MemberStatus) []int {
 	var out []int
 	for _, m := range members {
 		if m.State == "" {
-			continue // a seat that is in no map
+			continue // not a member
 		}
 		if n, ok := objects.Ordinal(name, m.Name); ok && !slices.Contains(out, n) {
 			out = append(out, n)

@@ -42,7 +42,7 @@ func TestReplicasGoDownOnlyOverTheHighestOrdinalsThatMayGo(t *testing.T) {
 	}
 }
 
-// leaving is what is known when demo-3 should leave a cluster of three.
+// scaleInFixture is the observed state when demo-3 should leave a cluster that is scaling in to three nodes.
 type leaving struct {
 	seats  []coordinator.Seat
 	plane  *coordinator.Result
@@ -64,7 +64,7 @@ func demo3Leaves() leaving {
 		l.seats = append(l.seats, coordinator.Seat{Name: name, Wanted: i < 3})
 		state := cluster.MemberActive
 		if i == 3 {
-			state = "" // off the map
+			state = "" // no longer a member
 		}
 		l.plane.Members = append(l.plane.Members, coordinator.MemberStatus{Name: name, State: state, Up: true})
 	}

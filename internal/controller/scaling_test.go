@@ -20,7 +20,7 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// scaleSet sets the StatefulSet's replicas by hand.
+// scaleStatefulSet sets the StatefulSet's replicas directly, bypassing the operator.
 func (b *bench) scaleSet(ctx context.Context, n int32) {
 	GinkgoHelper()
 	Eventually(func() error {
@@ -73,7 +73,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 		random := rand.New(rand.NewPCG(uint64(seed), 0))
 		b.create(ctx, "")
 		b.settles(ctx)
-		b.kube.data.Write(20_000, 1<<20) // moves take a while
+		b.kube.data.Write(20_000, 1<<20) // enough data to make moves slow
 		for _, n := range []int32{5, 4, 3, 6, 3} {
 			b.scale(ctx, n)
 			wait := time.Duration(random.IntN(1500)) * time.Millisecond
@@ -138,7 +138,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 		sts := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: b.ns, Name: "demo"}}
 		Expect(api.Delete(ctx, sts)).To(Succeed())
 		Eventually(func() types.UID {
-			_ = api.Get(ctx, client.ObjectKeyFromObject(sts), sts) // not there for a moment
+			_ = api.Get(ctx, client.ObjectKeyFromObject(sts), sts) // briefly not found
 			return sts.UID
 		}).ShouldNot(BeEmpty())
 		Expect(b.settles(ctx).Status.ClusterID).To(Equal(id))
@@ -188,7 +188,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 	It("fills a node whose volume was lost again", func(ctx context.Context) {
 		b.create(ctx, "")
 		b.settles(ctx)
-		b.kube.data.Write(20_000, 1<<20) // filling it takes a while
+		b.kube.data.Write(20_000, 1<<20) // enough data to make the rebuild slow
 		old := b.kube.data.NodeID("demo-1")
 		b.kube.data.LoseVolume("demo-1")
 		b.says(ctx, v1alpha1.ConditionDegraded, "True VolumeLost")
@@ -296,7 +296,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 		b.settles(ctx)
 		b.change(ctx, func(s *v1alpha1.KVClusterSpec) {
 			s.Storage.Size = resource.MustParse("2Gi")
-			s.Placement.NodeSelector = map[string]string{"not a label!": ""} // the StatefulSet is refused, and volumes grow all the same
+			s.Placement.NodeSelector = map[string]string{"not a label!": ""} // the StatefulSet is rejected, but volumes still grow
 		})
 		Eventually(func(g Gomega) {
 			var claims corev1.PersistentVolumeClaimList

@@ -18,7 +18,7 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// parse reads a KVCluster as a user writes it: what is not there is not sent.
+// parseCluster builds a KVCluster from a YAML spec. It is unstructured, so that omitted fields are not sent.
 func parse(namespace, name, spec string) *unstructured.Unstructured {
 	u := &unstructured.Unstructured{Object: map[string]any{}}
 	if spec != "" {
@@ -33,7 +33,7 @@ func parse(namespace, name, spec string) *unstructured.Unstructured {
 	return u
 }
 
-// newNamespace makes a namespace for one spec.
+// newNamespace creates a namespace for one spec.
 func newNamespace(ctx context.Context) string {
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "spec-"}}
 	ExpectWithOffset(1, api.Create(ctx, ns)).To(Succeed())

@@ -17,13 +17,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// scope is what one pass knows of one KVCluster. Each phase fills in what the
-// later ones need.
+// scope is the state of one reconcile pass for one KVCluster. Each phase fills in the fields that later phases need.
 type scope struct {
-	kvc    *v1alpha1.KVCluster      // as fetched; its status is changed at the end only
+	kvc    *v1alpha1.KVCluster      // as fetched; the status is updated last
 	before v1alpha1.KVClusterStatus // as fetched
 
-	// From observe: the live objects, nil where there is none.
+	// Set by observe: the live objects, or nil if they do not exist.
 	statefulSet *appsv1.StatefulSet
 	headless    *corev1.Service
 	service     *corev1.Service
@@ -33,57 +32,53 @@ type scope struct {
 	pods        map[int]*corev1.Pod
 	claims      map[int]*corev1.PersistentVolumeClaim
 
-	// From provePeers.
-	peerTLS     bool         // there should be TLS between the nodes
-	peerSecret  string       // with their certificate
-	peerExpires *metav1.Time // when that ends
-	warnings    []refusal    // what will go wrong if nobody does anything
-	// noPeerCertificate says why pods that start now would be no nodes to the others; empty
-	// when they would.
+	// Set by reconcilePeerTLS.
+	peerTLS     bool         // whether peer TLS is desired
+	peerSecret  string       // name of the Secret with the node certificate
+	peerExpires *metav1.Time // expiry of that certificate
+	warnings    []refusal    // problems that will occur without intervention
+	// noPeerCertificate is why a pod started now could not authenticate to its peers, or empty if it could.
 	noPeerCertificate string
-	heard             map[string]cluster.NodeStatus // what nodes last said, by pod; see hearsay
+	heard             map[string]cluster.NodeStatus // last reported status, by pod name
 
-	// From coordinate. plane is nil when the nodes could not be looked at.
+	// Set by coordinate. result is nil if the nodes could not be observed.
 	seats    []coordinator.Seat
 	plane    *coordinator.Result
 	planeErr string
-	electing bool // partitions lack a leader, but not for long
-	// mapRequiresTLS: by the map nodes refuse whoever comes without a certificate.
+	electing bool // partitions are leaderless, but within electionGrace
+	// mapRequiresTLS is true if the cluster map makes nodes reject peers without a certificate.
 	mapRequiresTLS bool
-	// mapRestore is what the cluster began with by the map; nil for nothing. restoring is how far
-	// that is while it is under way.
+	// mapRestore is the initial restore recorded in the map, or nil. restoring is its progress while it runs.
 	mapRestore *cluster.Restore
 	restoring  *restoring
-	// undecided: nobody has said yet whether a restore or the data of before is wanted.
+	// restoreConflict is true while the user has not chosen between spec.restore and retained data.
 	undecided bool
 
-	// From decideSize.
+	// Set by decideSize.
 	departures []departure
 	replicas   int
 
-	// From checkCertificate.
-	tls *v1alpha1.TLSSpec // that the pods should have; nil for none
-	// noCertificate says why a pod that starts now would find no certificate that
-	// it can use; empty when it would.
+	// Set by checkCertificate.
+	tls *v1alpha1.TLSSpec // desired for the pods; nil for none
+	// noCertificate is why a pod started now would have no usable certificate, or empty if it would have one.
 	noCertificate string
 
-	// From lookAtBackups. backups is nil without spec.backup.
+	// Set by observeBackups. backups is nil without spec.backup.
 	backups     *backupSight
-	backupPlace objects.Place // that the pods should have
+	backupPlace objects.Place // desired for the pods
 
-	guard  *objects.Guard // that the pods should have; nil for none
+	guard  *objects.Guard // desired for the pods; nil for none
 	access v1alpha1.AccessStatus
-	// unsettled: nodes are on their way to what spec.peerTLS and spec.access say. locked: and
-	// until then nobody can log in.
+	// securityPending is true while the nodes are converging on spec.peerTLS and spec.access. locked is true if no
+	// client can log in until they have.
 	unsettled, locked bool
 
 	restart upkeep
-	growing []string // volumes being made larger, in words
+	growing []string // descriptions of volume expansions in progress
 
 	refusals     []refusal
 	requeueAfter time.Duration
-	// skipStatus keeps the status as it is: the pass was cut short by something
-	// that passes, and saw nothing.
+	// skipStatus leaves the status unchanged, because a transient error ended the pass before it observed anything.
 	skipStatus bool
 }
 
@@ -93,10 +88,10 @@ func newScope(kvc *v1alpha1.KVCluster, now time.Time) *scope {
 
 func (s *scope) key() types.NamespacedName { return client.ObjectKeyFromObject(s.kvc) }
 
-// wanted is how many nodes the spec asks for.
+// wanted returns spec.nodes.
 func (s *scope) wanted() int { return int(s.kvc.Spec.Nodes) }
 
-// liveReplicas is what the StatefulSet is set to; 0 without one.
+// liveReplicas returns the StatefulSet's replica count, or 0 if it does not exist.
 func (s *scope) liveReplicas() int {
 	if s.statefulSet == nil {
 		return 0
@@ -107,15 +102,14 @@ func (s *scope) liveReplicas() int {
 	return int(*s.statefulSet.Spec.Replicas)
 }
 
-// atRest tells whether the cluster is stopped: spec.stopped was granted, and stays so
-// until it is taken back.
+// isStopped reports whether spec.stopped has taken effect. The cluster stays stopped until the field is cleared.
 func (s *scope) atRest() bool { return s.kvc.Spec.Stopped && s.liveReplicas() == 0 }
 
 func (s *scope) refuse(reason, message string) {
 	s.refusals = append(s.refusals, refusal{reason, message})
 }
 
-// podNamed is a pod of the cluster; nil for none.
+// podNamed returns the cluster's pod with the given name, or nil.
 func (s *scope) podNamed(name string) *corev1.Pod {
 	for _, pod := range s.pods {
 		if pod.Name == name {
@@ -125,7 +119,7 @@ func (s *scope) podNamed(name string) *corev1.Pod {
 	return nil
 }
 
-// zoneOf is the zone of the seat's member as the map knows it, or empty.
+// zoneOf returns the zone that the map records for the named member, or "".
 func zoneOf(m *cluster.Map, seat string) string {
 	if m == nil {
 		return ""

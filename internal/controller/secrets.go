@@ -18,23 +18,21 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/objects"
 )
 
-// secretTrust is how long a Secret is taken to be as it was read: the operator may not watch
-// Secrets, and nothing wakes it when one changes.
+// secretCacheTTL is how long a Secret is cached. The operator may not watch Secrets, so it is not notified of changes.
 const secretTrust = 30 * time.Second
 
-// secretLook is how often a Secret is looked at that people change: as soon as what was read is
-// not trusted any more.
+// secretPollInterval is how often user-editable Secrets are reread: just after their cache entry expires.
 const secretLook = secretTrust + time.Second
 
-// secrets reads Secrets by name, makes them where they are missing, and changes those that
-// it made. It may not list, watch or delete any.
+// secretStore reads Secrets by name, creates missing ones, and updates those it created. It has no permission to list,
+// watch or delete Secrets.
 type secrets struct {
 	client client.Client
-	reader client.Reader // without a cache
+	reader client.Reader // uncached
 	clock  func() time.Time
-	// mayWrite: --manage-secrets.
+	// mayWrite is the value of --manage-secrets.
 	mayWrite bool
-	pace     *rate.Limiter // of reading
+	pace     *rate.Limiter // limits reads
 
 	mu    sync.Mutex
 	known map[types.NamespacedName]knownSecret
@@ -52,7 +50,7 @@ func newSecrets(r *Reconciler) *secrets {
 	}
 }
 
-// get returns a Secret, which must not be changed; nil when there is none.
+// get returns a Secret, or nil if it does not exist. The caller must not modify it.
 func (s *secrets) get(ctx context.Context, key types.NamespacedName) (*corev1.Secret, error) {
 	now := s.clock()
 	s.mu.Lock()
@@ -102,11 +100,10 @@ func (s *secrets) forget(secret *corev1.Secret) {
 	delete(s.known, client.ObjectKeyFromObject(secret))
 }
 
-// errNoSecret says that a Secret is missing which the operator may not make.
+// errNoSecret is returned when a Secret must be written but the operator is not allowed to manage Secrets.
 var errNoSecret = errors.New("the operator is not allowed to create Secrets (--manage-secrets)")
 
-// ensure returns the Secret, and makes it with what content says if there is none. made
-// tells whether it did.
+// ensure returns the named Secret, creating it from content if it does not exist. created reports whether it did so.
 func (s *secrets) ensure(ctx context.Context, owner client.Object, name string, content func() (*corev1.Secret, error)) (secret *corev1.Secret, made bool, err error) {
 	key := types.NamespacedName{Namespace: owner.GetNamespace(), Name: name}
 	if secret, err = s.get(ctx, key); err != nil {
@@ -131,14 +128,14 @@ func (s *secrets) ensure(ctx context.Context, owner client.Object, name string, 
 	switch {
 	case apierrors.IsForbidden(err), apierrors.IsInvalid(err):
 		return nil, false, refusal{reasonCredentialsUnusable, fmt.Sprintf("cannot create Secret %s: %v", name, err)}
-	case err != nil: // AlreadyExists included: it is read the next time
+	case err != nil: // including AlreadyExists: the next pass reads it
 		return nil, false, fmt.Errorf("create Secret %s: %w", name, err)
 	}
 	s.remember(secret)
 	return secret, true, nil
 }
 
-// change gives a Secret other content. One that is not the owner's is left alone.
+// update replaces the data of a Secret. It fails if the Secret does not belong to owner.
 func (s *secrets) change(ctx context.Context, owner client.Object, secret *corev1.Secret, data map[string][]byte) (*corev1.Secret, error) {
 	if ref := metav1.GetControllerOf(secret); ref == nil || ref.UID != owner.GetUID() || secret.Labels[objects.LabelManagedBy] != objects.Manager {
 		whose := "another owner"

@@ -16,9 +16,8 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// cutOff says which members do not answer the operator although the kubelet
-// calls their pods ready, so that it may be the operator who is cut off; empty
-// when there are none.
+// unreachableReadyPods describes the members whose pods are ready but do not respond to the operator, or returns "". In
+// that case the operator itself may be partitioned.
 func (s situation) cutOff() string {
 	var names []string
 	for _, m := range s.plane.Members {
@@ -35,11 +34,11 @@ func (s situation) cutOff() string {
 	return "ready, but unreachable from the operator: " + list(names)
 }
 
-// touchNothing ends what is said of missing copies: it is what people must know.
+// doNotRemoveWarning is appended to messages about missing replicas.
 const touchNothing = ". Do not remove another pod or volume until Rebalanced is True"
 
-// missingCopies says which copies cannot be counted on, by the word of the nodes or
-// because Kubernetes takes a pod or a volume away; empty when there are none.
+// missingReplicas describes the replicas that cannot be relied on, either according to the nodes or because a pod or
+// volume is being deleted. It returns "" if there are none.
 func (s situation) missingCopies() string {
 	lacking, why := map[string]int{}, map[string]string{}
 	for _, m := range s.plane.Members {
@@ -88,7 +87,7 @@ func (s situation) anyUp() bool {
 	return slices.ContainsFunc(s.plane.Members, func(m coordinator.MemberStatus) bool { return m.Up })
 }
 
-// because is what the coordinator says it waits for, as the end of a sentence.
+// blockedSuffix returns the coordinator's first reason for being blocked, as a message suffix.
 func (s situation) because() string {
 	if len(s.plane.Blocked) == 0 {
 		return ""
@@ -111,7 +110,7 @@ func (s situation) movingMessage() string {
 	return fmt.Sprintf("%d of %d moves are done%s%s", p.MovesDone, p.MovesTotal, causes(p.ByCause), s.because())
 }
 
-// keptMessage says why the highest pod cannot go yet, as the end of a sentence.
+// keptMessage returns why the highest pod cannot be removed yet, as a message suffix.
 func (s situation) keptMessage() string {
 	for _, r := range s.plane.Kept {
 		if why := coordinator.Why(r.Proof); why != "" {
@@ -129,7 +128,7 @@ func (s situation) restartMessage() string {
 	return message
 }
 
-// names are the seats of the members in that state.
+// names returns the names of the members in the given state.
 func (s situation) names(state cluster.MemberState) (out []string) {
 	for _, m := range s.plane.Members {
 		if m.State == state {
@@ -141,7 +140,7 @@ func (s situation) names(state cluster.MemberState) (out []string) {
 
 func (s situation) has(state cluster.MemberState) bool { return len(s.names(state)) > 0 }
 
-// joining are the wanted pods that no active member of the map stands for.
+// joining returns the desired pods that are not yet active members.
 func (s situation) joining() (out []string) {
 	active := s.names(cluster.MemberActive)
 	for _, m := range s.plane.Members {
@@ -152,7 +151,7 @@ func (s situation) joining() (out []string) {
 	return out
 }
 
-// ordinalBelow tells whether the pod's ordinal, whatever its cluster, is below n.
+// ordinalBelow reports whether the ordinal in a pod name is below n.
 func ordinalBelow(pod string, n int) bool {
 	i := strings.LastIndex(pod, "-")
 	ordinal, ok := objects.Ordinal(pod[:max(i, 0)], pod)
@@ -169,18 +168,17 @@ func (s situation) notReady() (out []string) {
 	return out
 }
 
-// The time that pods get before anybody is alarmed.
+// Grace periods before a pod is reported as a problem.
 const (
-	// podGrace is for what Kubernetes does in several steps: a pod cannot be
-	// scheduled before its volume is bound, or does not exist for a moment.
+	// podGrace covers multi-step operations in Kubernetes: a pod is unschedulable until its volume is bound, and is
+	// briefly absent while it is recreated.
 	podGrace = 10 * time.Second
-	// startGrace is for a pod that is replaced: it stops, starts and reads its log.
+	// startGrace covers the replacement of a pod: stopping, starting and replaying the log.
 	startGrace = 2 * time.Minute
 )
 
-// down are the nodes that do not answer and whose pods are not merely being
-// started or replaced, with what is wrong. When the operator may be the one that is
-// cut off, pods that the kubelet calls ready do not count.
+// down describes the nodes that do not respond and whose pods are not just starting or being replaced. If cutOff is
+// true, the operator itself may be partitioned, and ready pods are excluded.
 func (s situation) down(cutOff bool) (out []string) {
 	for _, m := range s.plane.Members {
 		pod := s.podOf(m.Name)
@@ -196,14 +194,12 @@ func (s situation) down(cutOff bool) (out []string) {
 	return out
 }
 
-// onItsWay tells whether a pod is being replaced, or is being started for the
-// first time with nothing in its way so far.
+// isStartingOrStopping reports whether a pod is terminating, or is starting with no known problem.
 func onItsWay(pod *corev1.Pod) bool {
 	return pod.DeletionTimestamp != nil || !podReady(pod) && podTrouble(pod) == ""
 }
 
-// podTrouble says what keeps a pod from running, as the end of a sentence;
-// empty when nothing is known to.
+// podProblem returns why a pod is not running as a message suffix, or "" if no cause is known.
 func podTrouble(pod *corev1.Pod) string {
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse && c.Reason == corev1.PodReasonUnschedulable {
@@ -221,7 +217,7 @@ func podTrouble(pod *corev1.Pod) string {
 	return ""
 }
 
-// problems are what the nodes themselves complain of.
+// problems returns the problems that the nodes report.
 func (s situation) problems() (out []string) {
 	for _, m := range s.plane.Members {
 		for _, p := range m.Problems {
@@ -231,7 +227,7 @@ func (s situation) problems() (out []string) {
 	return out
 }
 
-// causes lists why there are moves: " (Balance 12, Repair 3)".
+// causes formats the remaining moves by cause: " (left: Repair 3, Balance 12)".
 func causes(by map[coordinator.Cause]int) string {
 	var out []string
 	for _, c := range []coordinator.Cause{coordinator.CauseRepair, coordinator.CauseReplication, coordinator.CauseScaleIn, coordinator.CauseBalance} {
@@ -245,5 +241,5 @@ func causes(by map[coordinator.Cause]int) string {
 	return " (left: " + strings.Join(out, ", ") + ")"
 }
 
-// list joins items for a message, the first few of them.
+// joinLimited joins the first few items for a message and counts the rest.
 func list(items []string) string { return units.List(items, "; ") }

@@ -18,15 +18,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// The pace of writing a status that tells of no turning point.
+// Minimum intervals between status writes that contain no state transition.
 const (
-	movingPace  = time.Second      // while moves run, for their progress
-	wordingPace = 10 * time.Second // when a message is worded differently
-	figuresPace = 5 * time.Minute  // when only the members' figures are new
+	movingPace  = time.Second      // progress of a rebalance or restore
+	wordingPace = 10 * time.Second // changed messages
+	figuresPace = 5 * time.Minute  // changed member statistics only
 )
 
-// writeStatus brings the status up to date with one patch, or none. It returns
-// when to come back for figures that were held back; 0 if there are none.
+// writeStatus updates the status with at most one patch. If the write was throttled, it returns the delay after which
+// to retry, and otherwise 0.
 func (r *Reconciler) writeStatus(ctx context.Context, s *scope) (time.Duration, error) {
 	if s.skipStatus {
 		return 0, nil
@@ -55,8 +55,8 @@ func (r *Reconciler) writeStatus(ctx context.Context, s *scope) (time.Duration, 
 	return 0, nil
 }
 
-// makeStatus computes the status of this pass. What this pass could not see
-// stays as it was, and the conditions say that it is not known.
+// makeStatus computes the new status. Fields that this pass could not observe keep their values, and the conditions
+// report them as unknown.
 func (r *Reconciler) makeStatus(s *scope) v1alpha1.KVClusterStatus {
 	next := *s.before.DeepCopy()
 	next.ObservedGeneration = s.kvc.Generation
@@ -77,7 +77,7 @@ func (r *Reconciler) makeStatus(s *scope) v1alpha1.KVClusterStatus {
 	next.PeerTLS = r.peerTLSStatus(s)
 	now := metav1.NewTime(r.Clock().Truncate(time.Second))
 	for _, c := range conditions(s.situation()) {
-		c.LastTransitionTime = now // kept by SetStatusCondition where the status is the same
+		c.LastTransitionTime = now // SetStatusCondition ignores it if the status is unchanged
 		meta.SetStatusCondition(&next.Conditions, c)
 	}
 	if s.kvc.Spec.Backup == nil {
@@ -113,7 +113,7 @@ func (s *scope) situation() situation {
 	}
 }
 
-// members translates what the coordinator knows of each node.
+// members converts the coordinator's view of each node to status.members.
 func members(s *scope, before []v1alpha1.MemberStatus) []v1alpha1.MemberStatus {
 	var out []v1alpha1.MemberStatus
 	for _, m := range s.plane.Members {
@@ -136,7 +136,7 @@ func members(s *scope, before []v1alpha1.MemberStatus) []v1alpha1.MemberStatus {
 				return b.Name == one.Name && (b.NodeID == one.NodeID || one.NodeID == "")
 			})
 			if i >= 0 {
-				// A node that is away keeps the figures that it had.
+				// A node that is down keeps its last statistics.
 				one.Leaders = 0
 				one.Replicas, one.Keys, one.Bytes, one.LastSeen = before[i].Replicas, before[i].Keys, before[i].Bytes, before[i].LastSeen
 			}
@@ -168,7 +168,7 @@ func rebalance(p *coordinator.Result, now time.Time) v1alpha1.RebalanceStatus {
 	return out
 }
 
-// rebalanceReason says why there are moves, the most urgent first.
+// rebalanceReason describes the causes of the pending moves, most urgent first.
 func rebalanceReason(by map[coordinator.Cause]int) string {
 	words := []struct {
 		cause coordinator.Cause
@@ -188,7 +188,7 @@ func rebalanceReason(by map[coordinator.Cause]int) string {
 	return strings.Join(out, "; ")
 }
 
-// progress is the cell of the printer column.
+// progress returns the value of the progress printer column.
 func progress(conditions []metav1.Condition, p *coordinator.Result) string {
 	switch c := meta.FindStatusCondition(conditions, v1alpha1.ConditionRebalanced); {
 	case c.Status == metav1.ConditionTrue:
@@ -204,10 +204,9 @@ func progress(conditions []metav1.Condition, p *coordinator.Result) string {
 	}
 }
 
-// paceOf tells whether a status is worth writing over another, and how long
-// after the last one. A cluster at rest must cause no writes, whatever load it
-// is under: that data grows is no reason for one until it has outgrown what the
-// status says by far, and not often then.
+// statusWriteInterval reports whether next is worth writing over before, and returns the minimum interval since the
+// last write. A converged cluster must cause no writes under any load, so data growth is written rarely, and only once
+// the status is far off.
 func paceOf(before, next v1alpha1.KVClusterStatus) (time.Duration, bool) {
 	switch {
 	case !equality.Semantic.DeepEqual(outline(before), outline(next)):
@@ -224,8 +223,7 @@ func paceOf(before, next v1alpha1.KVClusterStatus) (time.Duration, bool) {
 	})
 }
 
-// outline is a status without wording, progress and figures: what is left
-// changes at turning points only.
+// essentialStatus returns s without messages, progress and statistics. The remainder changes only on state transitions.
 func outline(s v1alpha1.KVClusterStatus) v1alpha1.KVClusterStatus {
 	s = withoutFigures(s)
 	for i := range s.Conditions {
@@ -250,8 +248,8 @@ func withoutFigures(s v1alpha1.KVClusterStatus) v1alpha1.KVClusterStatus {
 	return s
 }
 
-// farOff tells whether the figures of a member are no first impression of it any
-// more: data that is off by more than half, or other partitions.
+// statsDiverged reports whether a member's published statistics are misleading: its leader or replica count changed, or
+// its data changed by more than a factor of two.
 func farOff(before, next v1alpha1.MemberStatus) bool {
 	near := func(a, b int64) bool { return 2*min(a, b) >= max(a, b) }
 	return before.Leaders != next.Leaders || before.Replicas != next.Replicas ||

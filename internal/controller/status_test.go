@@ -83,7 +83,7 @@ func TestANodeThatIsAwayKeepsItsFiguresAndWhenItWasSeen(t *testing.T) {
 	require.EqualValues(t, 10, away[0].Keys)
 	require.Zero(t, away[0].Leaders)
 
-	m.Since = first.Add(time.Hour) // a new operator begins to count anew
+	m.Since = first.Add(time.Hour) // a restarted operator resets Since
 	require.Equal(t, away, members(s, away))
 }
 

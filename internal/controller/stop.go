@@ -9,29 +9,29 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// How a cluster stops and starts (spec.stopped):
+// spec.stopped stops and starts a cluster as follows:
 //
-//	stopped   StatefulSet   copies       then
-//	true      has pods      not whole    the pods stay; nothing new begins (hold)
-//	true      has pods      all whole    it goes to 0 pods, all at once
-//	true      0 pods        -            nobody is asked, so nothing is decided
-//	false     0 pods        -            all members get their pods back
+//	stopped   StatefulSet   replicas      action
+//	true      has pods      not in sync   keep the pods and start no new work (freezeSpec)
+//	true      has pods      all in sync   scale to 0 in one step
+//	true      0 pods        -             query no node and decide nothing
+//	false     0 pods        -             recreate the pods of all members
 //
-// That the StatefulSet has no pods is the memory of it. It is read past the cache: an
-// older one would bring the pods back.
+// The stopped state is recorded only in the StatefulSet's replica count. It is read uncached, because a stale copy
+// would bring the pods back.
 
-// decideStop takes all pods away when spec.stopped asks for it and every copy is whole.
-// It comes after decideSize, and has the last word.
+// decideStop removes all pods if spec.stopped is set and every replica is in sync. It runs after decideSize and
+// overrides it.
 func (r *Reconciler) decideStop(_ context.Context, s *scope) error {
 	if s.undecided {
-		s.replicas, s.departures = 0, nil // pods would serve the data of before
+		s.replicas, s.departures = 0, nil // pods would serve the retained data
 	}
 	if !s.kvc.Spec.Stopped {
 		return nil
 	}
 	if !s.atRest() {
 		if s.restart.stopWaits = s.mustRun(); s.restart.stopWaits != "" {
-			// No pods come for a larger spec.nodes: they would stop at once.
+			// Do not add pods for a larger spec.nodes: they would be stopped right away.
 			s.replicas = min(s.replicas, max(s.liveReplicas(), s.members()))
 			return nil
 		}
@@ -40,7 +40,7 @@ func (r *Reconciler) decideStop(_ context.Context, s *scope) error {
 	return nil
 }
 
-// mustRun says why the pods cannot stop yet; empty when they can.
+// stopBlocker returns why the pods cannot be stopped yet, or "" if they can.
 func (s *scope) mustRun() string {
 	switch p := s.plane; {
 	case p == nil:
@@ -51,7 +51,7 @@ func (s *scope) mustRun() string {
 				return b.Message
 			}
 		}
-		return "" // nobody has written anything yet
+		return "" // no data has been written yet
 	case p.Health.Whole():
 		return ""
 	default:
@@ -62,7 +62,7 @@ func (s *scope) mustRun() string {
 	}
 }
 
-// members is how many pods the members of the map need.
+// members returns the number of pods needed to cover all members of the map.
 func (s *scope) members() (n int) {
 	if s.plane != nil {
 		for _, ordinal := range memberOrdinals(s.kvc.Name, s.plane.Members) {
@@ -72,9 +72,8 @@ func (s *scope) members() (n int) {
 	return n
 }
 
-// hold makes a spec that changes nothing of a cluster that is about to stop: what is
-// under way ends, lost copies are made anew, and whatever else was changed waits for
-// the next start.
+// freezeSpec returns a spec that starts no new changes in a cluster that is about to stop. Moves in flight finish and
+// lost replicas are rebuilt; all other changes wait for the next start.
 func hold(spec coordinator.Spec, m *cluster.Map) coordinator.Spec {
 	spec.Paused, spec.OnQuorumLoss = true, coordinator.QuorumLossWait
 	if m == nil {

@@ -17,7 +17,7 @@ func TestPodsStopOnlyWhenEveryCopyIsWhole(t *testing.T) {
 		live     int32
 		change   func(s *scope)
 		replicas int
-		says     string // why they run on; empty when they stop
+		says     string // why the pods keep running; empty if they stop
 	}{
 		"all is whole":            {3, func(*scope) {}, 0, ""},
 		"stopped before":          {0, func(s *scope) { s.plane.Health = coordinator.Health{Partitions: 64} }, 0, ""},

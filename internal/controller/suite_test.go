@@ -24,14 +24,13 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// What the specs share: an API server with the CRD and nothing else. There is
-// no kubelet and no StatefulSet controller; fakekube_test.go plays them.
+// The specs share an API server with the CRDs installed. It has no kubelet and no StatefulSet controller; fakeKube
+// simulates them.
 var (
 	scheme    = runtime.NewScheme()
 	apiConfig *rest.Config
-	api       client.Client // straight to the API server, no cache
-	// operatorConfig has the rights that config/rbac gives to the manager, and
-	// no others.
+	api       client.Client // uncached
+	// operatorConfig has exactly the permissions that config/rbac grants the manager.
 	operatorConfig *rest.Config
 )
 
@@ -58,7 +57,7 @@ var _ = BeforeSuite(func(ctx context.Context) {
 
 		ControlPlaneStartTimeout: 2 * time.Minute, // other tests keep the machine busy
 	}
-	// Owner references that block a deletion need a right of their own.
+	// With this plugin, setting blockOwnerDeletion requires a separate permission.
 	env.ControlPlane.GetAPIServer().Configure().Append("enable-admission-plugins", "OwnerReferencesPermissionEnforcement")
 	var err error
 	apiConfig, err = env.Start()

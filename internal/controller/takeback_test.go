@@ -18,7 +18,7 @@ var _ = Describe("A mistake in a KVCluster", func() {
 	var b *bench
 	BeforeEach(func(ctx context.Context) { b = newBench(ctx) })
 
-	// tells waits until Degraded is True and says so.
+	// waitDegraded waits until Degraded is True with the given text in its message.
 	tells := func(ctx context.Context, what string) {
 		GinkgoHelper()
 		Eventually(func(g Gomega) {
@@ -52,7 +52,7 @@ var _ = Describe("A mistake in a KVCluster", func() {
 	})
 
 	It("in the class of the volumes can be mended until there are volumes", func(ctx context.Context) {
-		b.loses = true // a node that never ran is no loss
+		b.loses = true // a node that never ran has no data to lose
 		wait := func(waits bool) {
 			b.kube.set(func(k *fakeKube) {
 				for _, pod := range []string{"demo-0", "demo-1", "demo-2"} {
@@ -66,7 +66,7 @@ var _ = Describe("A mistake in a KVCluster", func() {
 		b.change(ctx, func(s *v1alpha1.KVClusterSpec) {
 			s.Storage.StorageClassName, s.Storage.Size = nil, resource.MustParse("1Gi")
 		})
-		// asks is what every claim asks for.
+		// asks checks the size and class that every claim requests.
 		asks := func(g Gomega, size string, class *string) {
 			var set appsv1.StatefulSet
 			g.Expect(api.Get(ctx, client.ObjectKey{Namespace: b.ns, Name: "demo"}, &set)).To(Succeed())

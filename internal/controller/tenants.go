@@ -2,10 +2,10 @@ package controller
 
 import "sync"
 
-// tenants sees to it that the nodes of one namespace, however slowly they answer,
-// leave workers for the others.
+// namespaceLimiter limits the workers that can wait on the nodes of one namespace, so that slow nodes cannot starve
+// other namespaces.
 type tenants struct {
-	most int // workers that may wait for nodes of one namespace
+	most int // maximum workers per namespace
 
 	mu   sync.Mutex
 	busy map[string]int
@@ -15,8 +15,8 @@ func newTenants(workers int) *tenants {
 	return &tenants{most: max(1, workers/2), busy: map[string]int{}}
 }
 
-// enter lets a worker wait for nodes of the namespace, and tells whether it may.
-// Whoever may must leave.
+// tryAcquire reports whether a worker may wait on nodes in the namespace. If it returns true, the caller must call
+// release.
 func (t *tenants) enter(namespace string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

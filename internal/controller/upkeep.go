@@ -14,30 +14,29 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// upkeep is what happens to pods and volumes besides what the spec's size asks for,
-// and how long something has been so.
+// maintenanceState describes operations on pods and volumes other than scaling, and conditions that depend on elapsed
+// time.
 type upkeep struct {
 	restart
 	now time.Time
 
-	stopped   bool   // spec.stopped is granted: there are no pods, or soon will be none
-	stopWaits string // spec.stopped is set, and why the pods still run
-	replacing string // a volume is being replaced: what happens, or what it waits for
+	stopped   bool   // spec.stopped is in effect: the pods are gone or stopping
+	stopWaits string // why the pods still run although spec.stopped is set
+	replacing string // progress of a volume replacement, or why it is waiting
 	replaced  map[cluster.NodeID]bool
 	doomed    []string // pods whose volume claim is being deleted
 
-	// starting is true while the nodes of a new or stopped cluster elect their first
-	// leaders, and settling while what was whole a moment ago cannot be proven.
+	// starting is true while a new or resumed cluster elects its first leaders. settling is true for a short time after
+	// replicas that were in sync can no longer be confirmed.
 	starting, settling bool
-	// missingLong and waitsLong: copies are missing, or moves wait, for longer than a
-	// restart takes.
+	// missingLong and waitsLong are true if replicas have been missing, or moves blocked, for longer than startGrace.
 	missingLong, waitsLong bool
 }
 
-// lasting remembers since when something has been so without a break.
+// conditionTimers records when each named condition last became true.
 type lasting map[string]time.Time
 
-// since tells how long what has been so; 0 when it is not.
+// since records whether the named condition is active and returns how long it has been so continuously, or 0.
 func (l lasting) since(what string, so bool, now time.Time) time.Duration {
 	if !so {
 		delete(l, what)
@@ -49,15 +48,14 @@ func (l lasting) since(what string, so bool, now time.Time) time.Duration {
 	return now.Sub(l[what])
 }
 
-// electionGrace is how long partitions may lack a leader before the cluster
-// counts as unavailable: an election or a handover takes less, and nodes hold
-// requests meanwhile.
+// electionGrace is how long partitions may be leaderless before the cluster is reported unavailable. An election or
+// leadership transfer takes less, and nodes queue requests in the meantime.
 const electionGrace = 3 * time.Second
 
-// judge fills in what only time tells of what the coordinator saw.
+// applyGracePeriods derives the time-dependent state from the coordinator's result.
 func (s *scope) judge(one *plane, seen *coordinator.Result, now time.Time) {
 	if s.atRest() {
-		clear(one.lasting) // nobody is missing
+		clear(one.lasting) // no node is expected to be up
 		return
 	}
 	h := seen.Health
@@ -76,9 +74,9 @@ func (s *scope) judge(one *plane, seen *coordinator.Result, now time.Time) {
 	u.replaced = one.replaced
 }
 
-// warnEarly says what Kubernetes tells before the nodes are asked, which takes a
-// while when one is gone: a pod or a volume goes away. Whoever takes one away and
-// then waits for Rebalanced must not find the condition as it was.
+// reportDisruption sets Rebalanced to False as soon as Kubernetes shows a pod or volume being deleted. It runs before
+// the nodes are queried, which is slow when one is gone, so that a user who deletes a pod and then waits for Rebalanced
+// does not see a stale True.
 func (r *Reconciler) warnEarly(ctx context.Context, s *scope) error {
 	one := r.planes.of(s.kvc)
 	s.before = one.status.seen(s.before)

@@ -13,49 +13,47 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// annotationLeft marks the volume claim of a node that has left, with what was
-// proven. It is set before the StatefulSet is made smaller, so that an operator
-// that dies in between still knows which volumes may go, and which are kept for
-// another reason. It is taken off when the node is wanted again.
+// annotationLeft marks the claim of a departed node with the proof that it is empty. It is set before the StatefulSet
+// is scaled down, so that after a crash the operator still knows which volumes may be deleted and which are kept for
+// another reason. It is removed if the node is needed again.
 const annotationLeft = "ringkv.dev/left"
 
-// claimAction is what to do with one volume claim.
+// claimAction is the action to take for one volume claim.
 type claimAction string
 
 const (
 	claimKeep   claimAction = ""
 	claimMark   claimAction = "mark"   // proven empty: set annotationLeft
-	claimUnmark claimAction = "unmark" // in use again: take it off
+	claimUnmark claimAction = "unmark" // in use again: remove annotationLeft
 	claimDelete claimAction = "delete"
 )
 
-// claimState is what decides over one volume claim.
+// claimState is the input to decideClaim.
 type claimState struct {
 	ordinal  int
-	replicas int // that the StatefulSet will have after this pass
-	live     int // that it has now
+	replicas int // of the StatefulSet after this pass
+	live     int // current replicas of the StatefulSet
 	marked   bool
 	podGone  bool
-	member   bool       // the map names the seat
+	member   bool       // the ordinal is a member of the map
 	leaves   *departure // the proof, if there is one in this pass
 	policy   v1alpha1.RetentionPolicy
 }
 
-// decideClaim walks this table, from the top:
+// decideClaim chooses the action for a claim. The first matching row applies:
 //
-//	the seat is a member, or below replicas, and marked        unmark
-//	the seat is a member, or below replicas                    keep
-//	marked, the StatefulSet is smaller already, the pod gone   delete
-//	marked, the StatefulSet is smaller already                 keep (until the pod is gone)
-//	whenScaled is Delete and the proof says that it is empty   mark, again if it is
-//	else                                                       keep
+//	a member or below replicas, and marked           unmark
+//	a member or below replicas                       keep
+//	marked, StatefulSet scaled down, pod gone        delete
+//	marked, StatefulSet scaled down                  keep until the pod is gone
+//	whenScaled is Delete and it is proven empty      mark, even if already marked
+//	otherwise                                        keep
 //
-// It is marked again since the cache may show a mark that has just been taken off: then
-// the write fails, and nothing goes before the cache is right.
+// A claim is marked again because the cache may show a mark that was just removed. The write then fails, and no pod is
+// removed until the cache has caught up.
 //
-// "Marked" is enough to delete even when the policy has become Retain since:
-// the user wanted it deleted when the node left. The other way round, a volume
-// that was kept stays when the policy becomes Delete.
+// The policy at the time the node left decides. A marked claim is deleted even if the policy has since become Retain,
+// and a retained claim stays if it becomes Delete.
 func decideClaim(s claimState) claimAction {
 	switch {
 	case s.member || s.ordinal < s.replicas:
@@ -73,28 +71,27 @@ func decideClaim(s claimState) claimAction {
 	return claimKeep
 }
 
-// leastMore is the least by which a request for storage is above the capacity that
-// is there: Kubernetes takes a request back down to the capacity, but not as far.
+// minRequestIncrement is the amount by which a lowered storage request exceeds the current capacity. Kubernetes allows
+// lowering a request only to a value above the capacity.
 var leastMore = resource.MustParse("1Mi")
 
-// resize says what to do about the size of the volume of a claim.
+// resize is a decision about the size of one volume.
 type resize struct {
-	request *resource.Quantity // to ask for from now on; nil if that stays
-	waiting string             // what it waits for
-	refused string             // why it cannot have the size, without its name
+	request *resource.Quantity // the new request, or nil to keep it
+	waiting string             // describes a pending expansion
+	refused string             // why the volume cannot be resized, without the claim's name
 }
 
-// decideResize walks this table. It compares the capacity of the volume with the
-// size that is wanted, and then what the claim asks for:
+// decideResize compares a volume's capacity, and then its claim's request, with the wanted size:
 //
-//	no volume yet                              nothing: see waitsForVolume
-//	large enough, asks for more than it has    take that back: it was not granted
-//	large enough                               nothing, however large it is
-//	too small, asks for less than wanted       ask for it, if class lets it grow
-//	too small, asks for more than wanted       ask for less: that was not granted
-//	too small, asks for it                     wait
+//	no volume yet                            nothing; see provisioningProblem
+//	large enough, requests more than it has  cancel the pending expansion
+//	large enough                             nothing, however large it is
+//	too small, requests less than wanted     request it, if the class allows expansion
+//	too small, requests more than wanted     lower the pending request
+//	too small, requests the wanted size      wait
 //
-// class is nil if there is none.
+// class is nil if the claim has no existing StorageClass.
 func decideResize(claim *corev1.PersistentVolumeClaim, wanted resource.Quantity, class *storagev1.StorageClass) resize {
 	asked := claim.Spec.Resources.Requests[corev1.ResourceStorage]
 	has := claim.Status.Capacity[corev1.ResourceStorage]
@@ -121,12 +118,12 @@ func decideResize(claim *corev1.PersistentVolumeClaim, wanted resource.Quantity,
 	return grows
 }
 
-// patience is how long a claim may wait for its volume before that is a fault.
+// provisioningTimeout is how long a claim may remain unbound before that is reported.
 const patience = 2 * time.Minute
 
-// waitsForVolume says what is wrong with a claim that has no volume, without its name;
-// empty if it has one, or may still get one by itself. class is nil if there is none. Where volumes
-// are made for the machine of a pod, the scheduler comes first and speaks for itself.
+// provisioningProblem describes why a claim is unbound, without naming it. It returns "" if the claim is bound or may
+// still become so without intervention. class may be nil. With WaitForFirstConsumer binding, nothing is reported until
+// the pod is scheduled, because the scheduler reports its own failures.
 func waitsForVolume(claim *corev1.PersistentVolumeClaim, class *storagev1.StorageClass, now time.Time) string {
 	scheduled := class == nil || ptr.Deref(class.VolumeBindingMode, storagev1.VolumeBindingImmediate) == storagev1.VolumeBindingImmediate ||
 		claim.Annotations[annotationSelectedNode] != ""
@@ -141,7 +138,7 @@ func waitsForVolume(claim *corev1.PersistentVolumeClaim, class *storagev1.Storag
 	return ""
 }
 
-// annotationSelectedNode is where the scheduler says for which machine it wants a volume.
+// annotationSelectedNode is set by the scheduler to the node for which a volume should be provisioned.
 const annotationSelectedNode = "volume.kubernetes.io/selected-node"
 
 func className(claim *corev1.PersistentVolumeClaim) string {
@@ -155,17 +152,15 @@ func className(claim *corev1.PersistentVolumeClaim) string {
 	}
 }
 
-// neverUsed tells whether a claim never had a volume, and asks for nothing that its
-// StatefulSet would not ask for again. One that is to be filled from a snapshot, or
-// that chooses its volume, was made by somebody else for a purpose.
+// neverUsed reports whether a claim was never bound and would be recreated equivalently by its StatefulSet. A claim
+// with a data source or selector was created deliberately by a user.
 func neverUsed(claim *corev1.PersistentVolumeClaim) bool {
 	return claim.DeletionTimestamp == nil && claim.Spec.VolumeName == "" &&
 		claim.Spec.DataSource == nil && claim.Spec.DataSourceRef == nil && claim.Spec.Selector == nil
 }
 
-// outdatedTemplate tells whether a StatefulSet has to be replaced before all pods of
-// a cluster that has never started can get their volumes: some have none, and its
-// claim template, which cannot be changed, is not what the spec says now.
+// outdatedTemplate reports whether the StatefulSet of a cluster that never started must be recreated: some claims are
+// unbound, and its immutable claim template no longer matches the spec.
 func outdatedTemplate(set *appsv1.StatefulSet, spec v1alpha1.StorageSpec, claims map[int]*corev1.PersistentVolumeClaim, nodes int) bool {
 	size, class := claimTemplate(set)
 	if size.Cmp(spec.Size) == 0 && ptr.Equal(class, spec.StorageClassName) {
@@ -179,7 +174,7 @@ func outdatedTemplate(set *appsv1.StatefulSet, spec v1alpha1.StorageSpec, claims
 	return false
 }
 
-// claimTemplate is the size and the class of the volumes that a StatefulSet makes.
+// claimTemplate returns the size and storage class in a StatefulSet's claim template.
 func claimTemplate(set *appsv1.StatefulSet) (resource.Quantity, *string) {
 	for _, claim := range set.Spec.VolumeClaimTemplates {
 		return claim.Spec.Resources.Requests[corev1.ResourceStorage], claim.Spec.StorageClassName
@@ -187,8 +182,8 @@ func claimTemplate(set *appsv1.StatefulSet) (resource.Quantity, *string) {
 	return resource.Quantity{}, nil
 }
 
-// smallestGranted is the size that no volume of the cluster can go below: the wanted
-// one if all volumes have it, else the one that they had before.
+// smallestGranted returns the size that all volumes are known to have: the size in the spec once all have reached it,
+// and before otherwise.
 func smallestGranted(before resource.Quantity, spec *v1alpha1.KVClusterSpec, claims map[int]*corev1.PersistentVolumeClaim) resource.Quantity {
 	for ordinal := range int(spec.Nodes) {
 		claim := claims[ordinal]

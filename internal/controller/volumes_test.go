@@ -39,7 +39,8 @@ func TestAVolumeGoesOnlyAfterItsMarkAndItsPod(t *testing.T) {
 	}
 }
 
-// claimOf is a claim that asks for some storage, of class fast, and has some; "" for no volume.
+// newTestClaim returns a claim of class "fast" with the given request and capacity. An empty capacity leaves it
+// unbound.
 func claimOf(asks, has string) *corev1.PersistentVolumeClaim {
 	c := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Name: "data-demo-0", Namespace: "shop"}}
 	c.Spec.StorageClassName = ptr.To("fast")

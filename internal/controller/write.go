@@ -12,12 +12,11 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/objects"
 )
 
-// decideSize sets how many pods there should be. Without a look at the nodes it
-// is never less than there are.
+// decideSize sets the desired number of pods. It never scales down if the nodes could not be observed.
 func (r *Reconciler) decideSize(_ context.Context, s *scope) error {
 	var members []int
 	for _, seat := range s.seats {
-		// Without a look at the nodes every seat may be a member's.
+		// If the nodes could not be observed, any slot may hold a member.
 		if n, ok := objects.Ordinal(s.kvc.Name, seat.Name); ok && s.plane == nil {
 			members = append(members, n)
 		}
@@ -30,8 +29,8 @@ func (r *Reconciler) decideSize(_ context.Context, s *scope) error {
 	return nil
 }
 
-// applyObjects writes what the cluster consists of, the StatefulSet last. What the
-// API server refuses, and a user can mend, is told; the rest goes on without it.
+// applyObjects applies the cluster's objects, the StatefulSet last. A rejection that the user can fix is recorded as a
+// finding and does not block the other objects.
 func (r *Reconciler) applyObjects(ctx context.Context, s *scope) error {
 	c := s.kvc
 	var failures []error
@@ -62,8 +61,8 @@ func (r *Reconciler) applyObjects(ctx context.Context, s *scope) error {
 	return errors.Join(append(failures, r.applyStatefulSet(ctx, s))...)
 }
 
-// applyStatefulSet writes the StatefulSet. Unlike the other objects it must be as
-// wanted before the pass may go on, since pods are restarted by what it says.
+// applyStatefulSet applies the StatefulSet. Unlike for the other objects, every failure is returned as an error,
+// because pod restarts depend on its template.
 func (r *Reconciler) applyStatefulSet(ctx context.Context, s *scope) error {
 	if later, err := r.renewClaims(ctx, s); err != nil || later {
 		return err
@@ -73,7 +72,7 @@ func (r *Reconciler) applyStatefulSet(ctx context.Context, s *scope) error {
 		Backup: s.backupPlace, Restore: s.restorePlace(),
 		VolumeSize: s.kvc.Spec.Storage.Size, VolumeClass: s.kvc.Spec.Storage.StorageClassName,
 	}
-	if s.statefulSet != nil { // its claim template cannot be changed
+	if s.statefulSet != nil { // its claim template is immutable
 		in.VolumeSize, in.VolumeClass = claimTemplate(s.statefulSet)
 	}
 	if _, err := r.applier.apply(ctx, s.kvc.UID, orNil(s.statefulSet), objects.StatefulSet(s.kvc, in)); err != nil {
@@ -92,8 +91,8 @@ func (r *Reconciler) applyStatefulSet(ctx context.Context, s *scope) error {
 	return nil
 }
 
-// explain turns a failed write that a user can do something about into a
-// refusal, and tells whether it was one. What passes by itself is only tried again.
+// reportWriteError records a failed write as a finding if the user can fix it, and reports whether it did. Transient
+// errors are only retried.
 func (r *Reconciler) explain(s *scope, err error) bool {
 	var foreign *errNotOurs
 	switch {
@@ -107,7 +106,7 @@ func (r *Reconciler) explain(s *scope, err error) bool {
 	return true
 }
 
-// orNil makes a nil interface of a nil pointer.
+// orNil converts p to a client.Object, returning a nil interface for a nil pointer.
 func orNil[P interface {
 	*T
 	client.Object

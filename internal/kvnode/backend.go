@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/types/scripts"
 )
 
-// backend shows a node to the Redis server.
+// backend adapts a node to resp.Backend.
 type backend struct{ *node.Node }
 
 var (
@@ -36,7 +36,7 @@ func (b backend) Info() []resp.InfoSection {
 	}
 	loading := "0"
 	if b.Loading() {
-		loading = "1" // clients look at it before they send anything else
+		loading = "1" // clients check this before sending other commands
 	}
 	return []resp.InfoSection{
 		{Name: "Memory", Fields: []resp.InfoField{
@@ -49,7 +49,8 @@ func (b backend) Info() []resp.InfoSection {
 		{Name: "Persistence", Fields: []resp.InfoField{
 			{Name: "loading", Value: loading},
 			{Name: "async_loading", Value: "0"},
-			// There are no RDB files, so Redis would go on counting. What was acknowledged is saved: see LASTSAVE.
+			// No RDB files are written, so this only grows, as it would in Redis. Acknowledged writes are durable; see
+			// LASTSAVE.
 			{Name: "rdb_changes_since_last_save", Value: count(b.Commands())},
 			{Name: "rdb_bgsave_in_progress", Value: "0"},
 			{Name: "rdb_last_save_time", Value: strconv.FormatInt(time.Now().Unix(), 10)},
@@ -58,7 +59,7 @@ func (b backend) Info() []resp.InfoSection {
 			{Name: "aof_rewrite_in_progress", Value: "0"},
 			{Name: "aof_rewrite_scheduled", Value: "0"},
 			{Name: "aof_last_bgrewrite_status", Value: "ok"},
-			// The process ends when its log cannot be written.
+			// The process exits if the log cannot be written.
 			{Name: "aof_last_write_status", Value: "ok"},
 			{Name: "log_bytes", Value: count(s.LogBytes)},
 			{Name: "disk_free_bytes", Value: count(s.DiskFree)},
@@ -76,7 +77,7 @@ func (b backend) Info() []resp.InfoSection {
 	}
 }
 
-// human writes bytes as INFO does for people.
+// humanBytes formats a size like the _human fields of INFO.
 func human(n uint64) string {
 	if n < 1024 {
 		return strconv.FormatUint(n, 10) + "B"
@@ -91,7 +92,7 @@ func human(n uint64) string {
 // Settings implements resp.Backend.
 func (b backend) Settings() []resp.Setting {
 	settings, limit := b.ClusterSettings(), b.MemoryLimit()
-	events, _ := notify.Parse(b.Setting(notify.Setting)) // what is there was read before it was set
+	events, _ := notify.Parse(b.Setting(notify.Setting)) // validated when it was set
 	fsync := "always"
 	if settings.Sync == cluster.SyncInterval {
 		fsync = "everysec"

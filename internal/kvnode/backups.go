@@ -12,12 +12,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rpc"
 )
 
-// placesWith returns a function that opens the places of backups with the keys in a folder.
+// locationOpener returns a function that opens backup locations using the credentials in a directory.
 func placesWith(credentials string) func(cluster.BackupPlace) (bucket.Bucket, error) {
 	return func(p cluster.BackupPlace) (bucket.Bucket, error) { return backup.OpenPlace(p, credentials) }
 }
 
-// newKeeper makes what looks after the backups if this node is the one to do it.
+// newBackupManager returns the node's backup manager, which is active only while this node is responsible for backups.
 func newKeeper(n *node.Node, o *node.Options, logger *slog.Logger) *backup.Keeper {
 	return backup.NewKeeper(backup.Options{
 		Host: n, OpenBackups: o.OpenBackups, OpenRestore: o.OpenRestore, Logger: logger, Version: o.Version,
@@ -27,7 +27,7 @@ func newKeeper(n *node.Node, o *node.Options, logger *slog.Logger) *backup.Keepe
 	})
 }
 
-// keepBackups runs the keeper until ctx ends or the returned function is called.
+// startBackupManager runs the backup manager until ctx ends or stop is called.
 func keepBackups(ctx context.Context, k *backup.Keeper) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})
@@ -41,7 +41,7 @@ func keepBackups(ctx context.Context, k *backup.Keeper) (stop func()) {
 	}
 }
 
-// serveBackups lets coordinator and tools ask about backups, and other nodes make them with this one.
+// serveBackups registers the backup endpoints for the coordinator, tools and other nodes.
 func serveBackups(mux *http.ServeMux, n *node.Node, k *backup.Keeper) {
 	admin := rpc.NewBackupHandler(k)
 	mux.Handle("/admin/backups", admin)

@@ -12,10 +12,9 @@ import (
 // the largest int64.
 const unlimited = 1 << 60
 
-// cgroupMemory returns the most bytes of memory that the process's control group and those
-// above it allow, or 0 if none has a limit. In a container only its own is to be seen; a
-// unit of systemd has its MemoryMax= there. root is the machine's root directory. See
-// cgroups(7) and the kernel's Documentation/admin-guide/cgroup-v2.rst.
+// cgroupMemory returns the lowest memory limit, in bytes, of the process's cgroup and its ancestors, or 0 if none has a
+// limit. A container sees only its own cgroup; for a systemd unit the limit is MemoryMax=. root is the file system
+// root. See cgroups(7) and the kernel's Documentation/admin-guide/cgroup-v2.rst.
 func cgroupMemory(root fs.FS) (uint64, error) {
 	groups, err := fs.ReadFile(root, "proc/self/cgroup")
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -38,7 +37,7 @@ func cgroupMemory(root fs.FS) (uint64, error) {
 	}
 	least := uint64(unlimited)
 	for _, h := range hierarchies {
-		// A path that is not there is another namespace's: what is above it may be ours.
+		// A path that does not exist belongs to another namespace, but one of its ancestors may be ours.
 		for group := path.Join("/", h.own); ; group = path.Dir(group) {
 			limit, err := readLimit(root, path.Join(h.mount, group, h.file))
 			if err != nil {
@@ -56,7 +55,7 @@ func cgroupMemory(root fs.FS) (uint64, error) {
 	return least, nil
 }
 
-// readLimit returns the limit in a file; unlimited if there is none.
+// readLimit returns the limit stored in a file, or unlimited if there is none.
 func readLimit(root fs.FS, name string) (uint64, error) {
 	b, err := fs.ReadFile(root, name)
 	text := strings.TrimSpace(string(b))

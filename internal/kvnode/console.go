@@ -18,7 +18,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rpc"
 )
 
-// newConsole makes what people see in a browser, and lets other nodes ask for this one's part of it.
+// newConsole creates the web console and registers the endpoint from which other nodes fetch this node's report.
 func (f *flags) newConsole(n *node.Node, o *node.Options, redis *resp.Server, calls *rpc.Metrics, keeper cluster.BackupAdmin, respPort int, audit *access.Audit, api http.Handler, peers *http.ServeMux) *console.Console {
 	metrics := prometheus.NewRegistry()
 	metrics.MustRegister(redis.Collector(), calls)
@@ -56,13 +56,14 @@ func loginsOf(redis *resp.Server) (out []console.Login) {
 	return out
 }
 
-// callKinds say what calls of HTTP and gRPC clients do. The others wait for something, or take as long as there is data.
+// callKinds classifies HTTP and gRPC methods. It omits methods that block or stream.
 var callKinds = map[string]string{
 	"Get": "read", "GetElements": "read", "Scan": "read", "Size": "read",
 	"Put": "write", "Delete": "write", "Increment": "write", "PutElements": "write", "DeleteElements": "write", "IncrementElement": "write", "Batch": "write",
 }
 
-// kindOf says what a command does, by its full name: "config|get". Calls have their protocol before them: "http Get".
+// kindOf classifies a command as "read", "write" or "". name is a full command name such as "config|get", or a protocol
+// and a method such as "http Get".
 func kindOf(name string) string {
 	if _, call, isCall := strings.Cut(name, " "); isCall {
 		return callKinds[call]
@@ -85,8 +86,8 @@ func kindOf(name string) string {
 
 var podName = regexp.MustCompile(`^(.+)-\d+$`)
 
-// kubernetesObject returns where kubectl finds the KVCluster of a pod: its nodes have names such as demo-0 and hosts such as
-// demo-0.demo-nodes.shop.svc.
+// kubernetesObject returns the namespace and kubectl name of this pod's KVCluster. It derives them from a node name
+// such as demo-0 and a host such as demo-0.demo-nodes.shop.svc.
 func (f *flags) kubernetesObject(inKubernetes bool) (namespace, object string) {
 	labels, pod := strings.Split(f.advertiseHost, "."), podName.FindStringSubmatch(f.name)
 	if !inKubernetes || pod == nil || len(labels) < 4 || labels[3] != "svc" {

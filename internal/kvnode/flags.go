@@ -21,8 +21,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// flags are what a node is told at its start; everything that may change while it
-// runs comes with the cluster map.
+// flags holds a node's startup configuration. Settings that can change at run time come from the cluster map.
 type flags struct {
 	dir, name, zone     string
 	bind, advertiseHost string
@@ -36,7 +35,7 @@ type flags struct {
 	respTLSPort         int
 	clusterTLSPort      int
 	httpsPort           int
-	httpsGiven          func() bool // --https-port was
+	httpsGiven          func() bool // whether --https-port was set
 	tls                 certificate.Files
 	peers               peerFlags
 	backupCredentials   string
@@ -58,15 +57,15 @@ type flags struct {
 	drainTimeout        time.Duration
 	logFormat, logLevel string
 
-	databases   ring.Layout // of a cluster that a new node founds
-	single      bool        // a new node founds a cluster; once checked, also where it was not given
-	singleGiven func() bool // --single-node or its opposite was
+	databases   ring.Layout // layout of a newly bootstrapped cluster
+	single      bool        // bootstrap a cluster; validate sets the default
+	singleGiven func() bool // whether --single-node was set explicitly
 }
 
 const (
-	// defaultDir is the folder of a node that is given none.
+	// defaultDir is the default data directory.
 	defaultDir = "kvnode-data"
-	// leastMaxValue is the smallest --max-value-bytes; the largest is command.MaxValueBytes.
+	// minMaxValueBytes is the smallest allowed --max-value-bytes. The largest is command.MaxValueBytes.
 	leastMaxValue = 1 << 20
 )
 
@@ -132,12 +131,12 @@ func fromEnvironment(s *pflag.FlagSet) error {
 	return err
 }
 
-// wantedOf says in words what flags take, by the library's names for their types.
+// typeDescriptions describes the values that flags accept, by pflag type name.
 var wantedOf = map[string]string{
 	"int": "an integer", "int64": "an integer", "bool": "true or false", "duration": "a duration such as 500ms, 30s or 5m",
 }
 
-// explainFlag says what to do about a flag that the library refused.
+// explainFlag rewrites a pflag error so that it says how to fix the flag.
 func explainFlag(err error) error {
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		f := invalid.GetFlag()
@@ -152,7 +151,7 @@ func explainFlag(err error) error {
 	return err
 }
 
-// check fills defaults in and refuses what cannot work.
+// validate applies defaults and rejects invalid flags.
 func (f *flags) check() error {
 	f.place()
 	if f.maxConnections < 1 {
@@ -204,9 +203,9 @@ func (f *flags) check() error {
 	return nil
 }
 
-// place settles where the node is, who it is and whether it founds a cluster. kvnode alone is
-// a store. With a folder it was always somebody's plan to take the node into a cluster, and
-// pods have a name as well: what founded a cluster of its own could not be taken in any more.
+// applyDefaults sets the node's directory, addresses and name, and decides whether it bootstraps a cluster. By default
+// only a node without --dir, --name, --advertise-host and --zone does. Those flags indicate a node that is meant to
+// join a cluster, which it could no longer do after bootstrapping its own.
 func (f *flags) place() {
 	alone := f.dir == "" && f.name == "" && f.advertiseHost == "" && f.zone == ""
 	if !f.singleGiven() {
@@ -220,7 +219,7 @@ func (f *flags) place() {
 	f.plainBind = cmp.Or(f.plainBind, f.bind)
 	f.advertiseHost = cmp.Or(f.advertiseHost, f.bind)
 	if founder := singleIn(f.dir).founder(); founder != nil {
-		f.name = cmp.Or(f.name, founder.Name) // the host of a container has another name each time
+		f.name = cmp.Or(f.name, founder.Name) // a container's host name changes on every start
 	}
 	if f.name == "" && !f.single {
 		f.name = hostName()
@@ -228,9 +227,9 @@ func (f *flags) place() {
 	f.name = cmp.Or(f.name, singleName)
 }
 
-// hostName returns the host's name as kvctl takes it for a node's; "" if there is none.
+// hostName returns the host name as a node name that kvctl accepts, or "" if it is unknown.
 func hostName() string {
-	host, _ := os.Hostname() // then the node has another name
+	host, _ := os.Hostname() // the caller falls back to another name
 	host = strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' {
 			return r
@@ -240,8 +239,8 @@ func hostName() string {
 	return strings.Trim(host[:min(len(host), 42)], "-")
 }
 
-// checkAnnounced refuses an address that clients could not use: they get it with MOVED
-// and split it at the last colon.
+// checkAnnounced rejects an address that clients could not use. They receive it in MOVED errors and split it at the
+// last colon.
 func checkAnnounced(flag, address string) error {
 	host, port, err := net.SplitHostPort(address)
 	if err == nil && host != "" && !strings.ContainsAny(host, " \r\n\t,@") {
@@ -268,9 +267,9 @@ func (f *flags) level() (slog.Level, error) {
 	return l, nil
 }
 
-// logger returns a logger that leaves out what is below least, and what --log-level says.
+// logger returns a logger whose level is the higher of minLevel and --log-level.
 func (f *flags) logger(least slog.Level) *slog.Logger {
-	level, _ := f.level() // checked
+	level, _ := f.level() // already validated
 	o := &slog.HandlerOptions{Level: max(level, least)}
 	if f.logFormat == "json" {
 		return slog.New(slog.NewJSONHandler(os.Stderr, o))
@@ -278,8 +277,8 @@ func (f *flags) logger(least slog.Level) *slog.Logger {
 	return slog.New(slog.NewTextHandler(os.Stderr, o))
 }
 
-// loggers return that of the program and that of the node, which tells of each partition:
-// too much for somebody who wants a store and never asked for partitions.
+// loggers returns the loggers for the program and for the node. The node logs per-partition events, which are noise to
+// a standalone user, so there it logs only warnings by default.
 func (f *flags) loggers() (program, ofNode *slog.Logger) {
 	program = f.logger(slog.LevelDebug)
 	if f.single && f.logLevel == "" {
@@ -288,8 +287,7 @@ func (f *flags) loggers() (program, ofNode *slog.Logger) {
 	return program, program
 }
 
-// memory returns the most bytes that data may take, and makes the garbage
-// collector aim at what the container allows.
+// configureMemory returns the memory limit for data, and sets the garbage collector's limit from the container's.
 func (f *flags) memory() (uint64, error) {
 	container, err := cgroupMemory(os.DirFS("/"))
 	if err != nil {

@@ -11,34 +11,35 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node"
 )
 
-// Data is kept in blocks without pointers, which cost the garbage collector nothing to
-// look through. Go's default lets garbage grow to the size of all that lives, data
-// included: as much memory again. So the node sets what may become garbage itself,
-// between collections: an eighth of what lives, and no less than 16 MiB, which is a few
-// collections per second under the heaviest load. What a load leaves behind when it ends
-// goes back to the operating system. That holds commands up for tens of milliseconds in a large heap, so while writes go on,
-// even few, it is left to Go, which does it bit by bit.
+// Data is stored in pointer-free blocks, which the garbage collector does not scan. By default Go lets garbage grow to
+// the size of the live heap, including the data, which would double memory use. The node therefore limits the garbage
+// between collections to an eighth of the live heap, but at least 16 MiB, which means a few collections per second
+// under the heaviest load.
+//
+// When a load ends, the memory it used is returned to the operating system. That stalls commands for tens of
+// milliseconds with a large heap, so while any writes continue it is left to the runtime, which releases memory
+// gradually.
 const (
 	leastGarbage   = 16 << 20
 	garbageShare   = 8
 	garbageLook    = time.Second
-	quietBytes     = 4 << 20 // allocated between two looks, when a node does no more than write snapshots
-	quietWrites    = 50      // to the log between two looks
+	quietBytes     = 4 << 20 // allocated per interval by a node that only writes snapshots
+	quietWrites    = 50      // log writes per interval
 	liveHeapBytes  = "/gc/heap/live:bytes"
 	allocatedBytes = "/gc/heap/allocs:bytes"
 )
 
-// garbagePercent returns what debug.SetGCPercent wants for a number of live bytes.
+// gcPercent returns the argument for debug.SetGCPercent, given the size of the live heap.
 func garbagePercent(live uint64) int {
 	garbage := max(leastGarbage, live/garbageShare)
 	return int(garbage * 100 / max(live, leastGarbage/4))
 }
 
-// leftovers finds the moment after a load.
+// idleDetector detects the end of a load.
 type leftovers struct{ seen, released, writes uint64 }
 
-// due tells whether much was allocated since it last said so, and little has happened since the last
-// look. It takes the bytes that the process has allocated in its life, and its writes to the log.
+// shouldRelease reports whether much was allocated since it last returned true, and the node has been quiet since the
+// previous call. Its arguments are the cumulative bytes allocated and log writes.
 func (l *leftovers) due(allocated, writes uint64) bool {
 	quiet := allocated-l.seen < quietBytes && writes-l.writes < quietWrites
 	l.seen, l.writes = allocated, writes
@@ -49,8 +50,8 @@ func (l *leftovers) due(allocated, writes uint64) bool {
 	return true
 }
 
-// boundGarbage adapts the garbage collector to what the node holds, until ctx ends. After a load it lets go of
-// what only a load needs. GOGC in the environment overrides it.
+// tuneGC adapts the garbage collector to the size of the live heap until ctx ends, and releases memory after a load. It
+// does nothing if GOGC is set.
 func boundGarbage(ctx context.Context, running *atomic.Pointer[node.Node]) {
 	if os.Getenv("GOGC") != "" {
 		return
@@ -65,7 +66,7 @@ func boundGarbage(ctx context.Context, running *atomic.Pointer[node.Node]) {
 			n.Log().Rest()
 			debug.FreeOSMemory()
 		}
-		// Setting it stops all goroutines for a moment, so small changes are not worth it.
+		// SetGCPercent briefly stops the world, so skip small changes.
 		if want := garbagePercent(sample[0].Value.Uint64()); 10*max(want-set, set-want) > set {
 			debug.SetGCPercent(want)
 			set = want

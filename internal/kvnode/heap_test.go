@@ -25,7 +25,7 @@ func TestWhatALoadLeavesGoesBackOnceItHasEnded(t *testing.T) {
 	require.False(t, l.due(leastGarbage*4, 0), "under load")
 	require.True(t, l.due(leastGarbage*4+1000, 0))
 	require.False(t, l.due(leastGarbage*4+2000, 0), "it has just gone")
-	for i := range uint64(100) { // an idle node allocates a little for ever
+	for i := range uint64(100) { // an idle node keeps allocating a little
 		if l.due(leastGarbage*4+2000+i<<19, 0) {
 			require.Greater(t, i, uint64(30))
 			return

@@ -13,15 +13,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rpc"
 )
 
-// listeners are the open ports; those that were not asked for are nil.
+// listeners holds the node's open ports. Ports that are not enabled are nil.
 type listeners struct {
 	resp, cluster, http, peer, metrics net.Listener
 	outside, respTLS, clusterTLS       net.Listener
 	https                              net.Listener
-	certificate                        *certificate.Source // nil: no port speaks TLS
+	certificate                        *certificate.Source // nil if no port uses TLS
 }
 
-// served are the ports where somebody answers only once the log was read.
+// served returns the listeners that are served only after the log has been replayed.
 func (l *listeners) served() []*net.Listener {
 	return []*net.Listener{&l.resp, &l.cluster, &l.http, &l.peer, &l.outside, &l.respTLS, &l.clusterTLS, &l.https}
 }
@@ -34,7 +34,7 @@ func (l *listeners) close() {
 	}
 }
 
-// listen opens all ports, so that one that is taken is told of at once.
+// listen opens all ports, so that a port conflict is reported immediately.
 func (f *flags) listen(logger *slog.Logger) (*listeners, error) {
 	l := &listeners{}
 	secure := f.tls.Cert != ""
@@ -63,7 +63,7 @@ func (f *flags) listen(logger *slog.Logger) (*listeners, error) {
 		}
 		listener, err := net.Listen("tcp", net.JoinHostPort(bind, strconv.Itoa(x.port)))
 		if errors.Is(err, syscall.EADDRINUSE) && x.to == &l.https && !f.httpsGiven() {
-			// Earlier versions did not want it: a node that started with them still does.
+			// Earlier versions did not use this port, so a conflict must not stop an upgraded node from starting.
 			logger.Warn("HTTPS is disabled because its port is in use: choose another with --https-port", "port", x.port)
 			continue
 		}
@@ -83,18 +83,18 @@ func (f *flags) listen(logger *slog.Logger) (*listeners, error) {
 	return l, nil
 }
 
-// pause closes the ports behind which nobody answers yet. The kernel would accept
-// connections all the same, and clients would wait where they could ask another node.
+// pause closes the ports that are not served yet. Otherwise the kernel would accept connections, and clients would wait
+// instead of trying another node.
 func (l *listeners) pause() {
 	for _, x := range l.served() {
 		if *x != nil {
-			_ = (*x).Close() // nobody has come yet
+			_ = (*x).Close() // no connection has been accepted
 		}
 	}
 }
 
-// resume opens the ports again that pause closed. Shaking hands for TLS is the connection's
-// own business, so a slow client holds nobody up.
+// resume reopens the ports that pause closed. Each connection performs its own TLS handshake, so a slow client does not
+// block others.
 func (l *listeners) resume() error {
 	for _, x := range l.served() {
 		if *x == nil {
@@ -115,7 +115,7 @@ func (l *listeners) resume() error {
 	return nil
 }
 
-// advertised returns the address under which others reach a listener; none if it is nil.
+// advertised returns the address at which others reach l, or "" if l is nil.
 func (f *flags) advertised(l net.Listener) string {
 	if l == nil {
 		return ""
@@ -123,7 +123,7 @@ func (f *flags) advertised(l net.Listener) string {
 	return net.JoinHostPort(f.advertiseHost, strconv.Itoa(l.Addr().(*net.TCPAddr).Port))
 }
 
-// announced returns the address that clients of Redis Cluster are given.
+// announced returns the address that is announced to Redis Cluster clients.
 func (f *flags) announced(l net.Listener) string {
 	if f.announceCluster != "" {
 		return f.announceCluster
@@ -131,8 +131,7 @@ func (f *flags) announced(l net.Listener) string {
 	return f.advertised(l)
 }
 
-// announcedOutside returns the address that those are given who come in on the outside
-// port; none if it is nil.
+// announcedOutside returns the address that is announced to clients of the outside port, or "" if l is nil.
 func (f *flags) announcedOutside(l net.Listener) string {
 	if l == nil {
 		return ""

@@ -1,7 +1,6 @@
-// Package kvnode is the program kvnode, one node of a ringkv cluster: it keeps its share of
-// the data in memory and in a write-ahead log on one volume, and serves Redis clients, its
-// peers and the coordinator. The command kvnode is nothing else; kvctl carries it too, so that
-// whoever has kvctl alone can run clusters.
+// Package kvnode implements the kvnode binary, one node of a ringkv cluster. A node keeps its share of the data in
+// memory and in a write-ahead log on one volume, and serves Redis clients, its peers and the coordinator. kvctl embeds
+// this package too, so that it can run clusters on its own.
 package kvnode
 
 import (
@@ -29,10 +28,10 @@ import (
 	"github.com/ringkv/ringkv/internal/version"
 )
 
-// Name is what the program is called: kvctl is it when it is started under this name.
+// Name is the binary's name. kvctl acts as kvnode when it is started under this name.
 const Name = "kvnode"
 
-// Main runs the program with the arguments of the process, and ends the process if it fails.
+// Main runs the program with the process's arguments, and exits on failure.
 func Main() {
 	err := rootCommand().Execute()
 	if err == nil {
@@ -45,7 +44,7 @@ func Main() {
 	os.Exit(1)
 }
 
-// usageError is an error in what the program was told.
+// usageError is an error in the flags, arguments or environment.
 type usageError struct{ error }
 
 func (u usageError) Unwrap() error { return u.error }
@@ -81,7 +80,7 @@ instead of dashes: RINGKV_RESP_PORT=7777.`,
 			if err := f.check(); err != nil {
 				return usageError{err}
 			}
-			_ = relaxTimers(syscall.Exec) // saves processor time; nothing depends on it
+			_ = relaxTimers(syscall.Exec) // best effort; it only saves CPU time
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGTERM, syscall.SIGINT)
 			defer stop()
 			return run(ctx, &f)
@@ -89,12 +88,12 @@ instead of dashes: RINGKV_RESP_PORT=7777.`,
 	}
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{explainFlag(err)} })
 	f.register(cmd.Flags())
-	cmd.Flags().SortFlags = false // the first are what most people look for
+	cmd.Flags().SortFlags = false // the most used flags are registered first
 	return cmd
 }
 
-// run serves until ctx ends, then stops gracefully: leaders leave first, so that
-// clients see no more than a hand-over.
+// run serves until ctx ends, then stops gracefully. Leadership is transferred first, so that clients see only a leader
+// change.
 func run(ctx context.Context, f *flags) error {
 	logger, ofNode := f.loggers()
 	secure, err := f.peers.open(logger)
@@ -137,8 +136,7 @@ func run(ctx context.Context, f *flags) error {
 		MetricsAddress: f.advertised(listeners.metrics),
 		MemoryLimit:    limit, HistoryBytes: f.watchHistory, CallTimeout: f.commandTimeout, Logger: ofNode, Version: version.OfProgram(),
 		Fatal: func(err error) {
-			// The log cannot be trusted any more: nothing may be acknowledged from
-			// here on, so the process ends without another step.
+			// The log can no longer be trusted and nothing more may be acknowledged, so exit immediately.
 			logger.Error("write-ahead log failed, exiting", "error", err)
 			os.Exit(1)
 		},
@@ -226,7 +224,7 @@ func run(ctx context.Context, f *flags) error {
 	return errors.Join(err, n.Close(), shutdown(closeCtx, api), endTraces(closeCtx), shutdown(closeCtx, metrics), shutdown(closeCtx, peer))
 }
 
-// server makes a server for the ports of peers and metrics.
+// server returns an HTTP server for the peer or metrics port.
 func (f *flags) server(h http.Handler) *http.Server {
 	return &http.Server{Handler: rpc.GuardBrowsers(h, f.advertiseHost), ReadHeaderTimeout: 5 * time.Second}
 }
@@ -238,8 +236,9 @@ func shutdown(ctx context.Context, s *http.Server) error {
 	return nil
 }
 
-// isOnlyProcessorWanted tells whether a node that waited for its disk would keep other nodes waiting: what they send,
-// it could not even read meanwhile. A node that is alone loses nothing by it, as its clients wait for the disk anyway.
+// needsSingleCPUForPeers reports whether blocking on the disk would stall other nodes, because this node's only CPU
+// could not read their messages meanwhile. A node without peers loses nothing by blocking, as its clients wait for the
+// disk anyway.
 func isOnlyProcessorWanted(n *node.Node) bool {
 	return n != nil && n.HasPeers() && runtime.GOMAXPROCS(0) == 1
 }

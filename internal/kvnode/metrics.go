@@ -16,7 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rpc"
 )
 
-// metricsHandler serves what the process can be watched by.
+// metricsHandler serves the process's Prometheus metrics.
 func metricsHandler(n *node.Node, redis *resp.Server, api *rpc.Metrics, keeper *backup.Keeper, clients *certificate.Source, peers *peerTLS) http.Handler {
 	r := prometheus.NewRegistry()
 	r.MustRegister(
@@ -36,7 +36,7 @@ func metricsHandler(n *node.Node, redis *resp.Server, api *rpc.Metrics, keeper *
 	return promhttp.HandlerFor(r, promhttp.HandlerOpts{})
 }
 
-// expiry tells how long a certificate is still good for.
+// certificateExpiry returns a gauge of the time until a certificate expires.
 func expiry(use string, ends func() time.Time) prometheus.Collector {
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "ringkv_certificate_expiry_seconds", Help: "Seconds until the certificate expires, by use. Negative if it has expired.",
@@ -44,7 +44,7 @@ func expiry(use string, ends func() time.Time) prometheus.Collector {
 	}, func() float64 { return time.Until(ends()).Seconds() })
 }
 
-// watched serves health to everybody, and metrics and profiles to whom the flags say.
+// monitoringHandler serves health checks without authentication, and metrics and profiles as the flags configure.
 func (f *flags) watched(n *node.Node, audit *access.Audit, metrics http.Handler) http.Handler {
 	if f.metricsLogin {
 		metrics = rpc.NeedRight(metrics, n, audit, "INFO")

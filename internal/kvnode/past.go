@@ -19,31 +19,31 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// withPast is a node that can also tell what keys held earlier, from the backups of its cluster.
-// One partition as it was is in memory at a time, and for a while after somebody looked at it.
+// historyNode adds historical reads to a node, using the cluster's backups. It keeps one historical partition in memory
+// at a time, for historyCacheTTL after its last use.
 type withPast struct {
 	*node.Node
 	cluster.BackupAdmin
 	open func(cluster.BackupPlace) (bucket.Bucket, error)
-	dir  string // has room for the archived log
+	dir  string // scratch space for the archived log
 
 	mu   sync.Mutex
-	last *past // nil: nobody looked lately; guarded by mu
+	last *past // nil if there was no recent read; guarded by mu
 }
 
-// pastKept is how long an earlier state is kept for the next question.
+// historyCacheTTL is how long a historical state stays cached.
 const pastKept = time.Minute
 
-// past is a cluster as it was at a moment. It is guarded by the mutex of its withPast.
+// historicalState is the cluster's state at a point in time. It is guarded by historyNode.mu.
 type past struct {
 	*backup.Past
 	at        cluster.Millis
-	partition uint32       // whose store it is
-	store     *store.Store // nil: none was read yet
+	partition uint32       // the partition loaded into store
+	store     *store.Store // nil until a partition is loaded
 	expire    *time.Timer
 }
 
-// pastAt is a past that may have to be opened again.
+// historyView refers to a historicalState, which is reopened if it has been evicted.
 type pastAt struct {
 	node     *withPast
 	at       cluster.Millis
@@ -83,7 +83,7 @@ func (p pastAt) Look(ctx context.Context, partition uint32, look func(*store.Sto
 	return nil
 }
 
-// pastAt finds the past of a moment. The caller holds mu.
+// openState returns the state at a point in time, from the cache if possible. The caller holds mu.
 func (w *withPast) pastAt(ctx context.Context, at cluster.Millis) (*past, error) {
 	if w.last != nil && w.last.at == at {
 		w.last.expire.Reset(pastKept)
@@ -99,7 +99,7 @@ func (w *withPast) pastAt(ctx context.Context, at cluster.Millis) (*past, error)
 		return nil, backup.ProblemOf(err)
 	}
 	clusters := []string{p.Map.ClusterID}
-	if r := p.Map.Restore; r != nil && r.Place == place { // before that it was another one
+	if r := p.Map.Restore; r != nil && r.Place == place { // earlier history belongs to the cluster it was restored from
 		before, _, _ := strings.Cut(r.Backup, "/")
 		clusters = append(clusters, before)
 	}
@@ -120,18 +120,18 @@ func (w *withPast) pastAt(ctx context.Context, at cluster.Millis) (*past, error)
 	return next, nil
 }
 
-// forget gives back what the last look took. The caller holds mu.
+// dropCached releases the cached state. The caller holds mu.
 func (w *withPast) forget() {
 	if w.last != nil {
 		w.last.expire.Stop()
-		_ = w.last.Close() // it was only read
+		_ = w.last.Close() // read-only
 		w.last = nil
 	}
 }
 
 // load reads a partition. The caller holds mu.
 func (w *withPast) load(ctx context.Context, p *past, partition uint32) error {
-	if p.store != nil { // more than one is wanted: the log is read once for all of them
+	if p.store != nil { // several partitions are needed, so fetch the log once for all
 		p.store = nil
 		all := make([]int, p.Partitions())
 		for i := range all {
@@ -153,7 +153,7 @@ func (w *withPast) load(ctx context.Context, p *past, partition uint32) error {
 	return nil
 }
 
-// room refuses to read what would take the node beyond its memory.
+// checkMemory returns an error if loading data bytes would exceed the node's memory limit.
 func (w *withPast) room(ctx context.Context, data uint64) error {
 	s, err := w.Status(ctx)
 	if err != nil || s.MemoryLimit == 0 {

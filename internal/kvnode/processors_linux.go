@@ -12,34 +12,32 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Go runs on as many processors as the container may use. A node that does not fill them
-// wakes a thread on another one for nearly every step of a command, and takes a quarter
-// more time for it; if its clients or other nodes need those processors, it hinders them as
-// well. So while a node has much to do, it uses no more than it fills. With little to do it
-// uses all: what comes then waits least.
+// By default Go uses as many CPUs as the container allows. A node that does not saturate them wakes a thread on another
+// CPU for nearly every step of a command, which costs a quarter more CPU time and competes with clients or other nodes
+// that need those CPUs. A busy node therefore uses only as many CPUs as it saturates. A nearly idle node uses all of
+// them, which minimizes latency.
 const (
 	processorsLook = 250 * time.Millisecond
-	littleToDo     = 0.25 // of one processor
-	quietLooks     = 8    // with little to do, until a load is over and not only pausing
+	littleToDo     = 0.25 // fraction of one CPU
+	quietLooks     = 8    // consecutive low samples after which a load has ended rather than paused
 )
 
-// processors returns on how many processors Go should run, which runs on now of them and may
-// on most. Since the last look the process had the time of used processors, and those of
-// the whole machine were idle for the time of idle.
+// targetProcs returns the desired GOMAXPROCS, given its current and maximum values. used and idle are the CPUs that the
+// process used and that were idle on the machine since the last sample.
 func processors(now, most int, used, idle float64) int {
 	switch {
 	case used < littleToDo:
 		return most
-	case used > float64(now)-0.05: // it fills them: take what nobody else wants
+	case used > float64(now)-0.05: // saturated: add the idle CPUs
 		return min(now+int(math.Round(idle)), most)
-	default: // one fewer saves a part of the time, so it need not hold all of it
+	default: // using one CPU fewer also reduces the CPU time needed
 		return max(min(int(math.Ceil(used-0.2)), now), 1)
 	}
 }
 
-// fitProcessors keeps Go on as many processors as the node fills, until ctx ends. GOMAXPROCS
-// in the environment overrides it. While the node makes much garbage it uses all: on a single one, Go's collector
-// lets the network wait for 10 ms at a time.
+// fitProcessors adjusts GOMAXPROCS to the number of CPUs that the node saturates, until ctx ends. It does nothing if
+// GOMAXPROCS is set in the environment. While the node produces much garbage it uses all CPUs, because on a single one
+// the collector delays the network for 10 ms at a time.
 func fitProcessors(ctx context.Context, logger *slog.Logger, makesGarbage func() bool) {
 	if os.Getenv("GOMAXPROCS") != "" {
 		return
@@ -63,7 +61,7 @@ func fitProcessors(ctx context.Context, logger *slog.Logger, makesGarbage func()
 				idle, err = machine.idle()
 			}
 		} else {
-			machine = machineTime{} // to read it would take a fourteenth of what an idle node does
+			machine = machineTime{} // sampling it would add a fourteenth to an idle node's CPU use
 		}
 		if err != nil {
 			logger.Warn("cannot read the machine's CPU usage, using all available CPUs", "error", err)
@@ -89,7 +87,7 @@ func fitProcessors(ctx context.Context, logger *slog.Logger, makesGarbage func()
 	}
 }
 
-// ownTime is what this process has used up to a time, in seconds of a processor.
+// processCPU is the process's cumulative CPU time, in seconds, at a point in time.
 type ownTime struct {
 	at   time.Time
 	used float64
@@ -101,14 +99,13 @@ func readOwnTime() (ownTime, error) {
 	return ownTime{at: time.Now(), used: time.Duration(own.Utime.Nano() + own.Stime.Nano()).Seconds()}, err
 }
 
-// machineTime is for how long processors of the machine were idle up to a time, all
-// together, in seconds. Its zero value knows nothing yet.
+// machineCPU is the cumulative idle time of all CPUs, in seconds, at a point in time. The zero value has no sample yet.
 type machineTime struct {
 	at     time.Time
 	nobody float64
 }
 
-// idle returns how many processors nobody used since it was called last; 0 the first time.
+// idle returns the average number of idle CPUs since the previous call, or 0 on the first call.
 func (m *machineTime) idle() (float64, error) {
 	fs, err := procfs.NewDefaultFS()
 	if err != nil {

@@ -39,7 +39,7 @@ func TestProcessorTimeIsCounted(t *testing.T) {
 	first, err := readOwnTime()
 	require.NoError(t, err)
 	var last ownTime
-	for last.used < first.used+0.05 { // this loop is what is counted
+	for last.used < first.used+0.05 { // this loop consumes the CPU time
 		last, err = readOwnTime()
 		require.NoError(t, err)
 		require.Less(t, last.at.Sub(first.at), time.Minute)

@@ -7,5 +7,5 @@ import (
 	"log/slog"
 )
 
-// fitProcessors leaves it to Go where the node does not know what the machine does.
+// fitProcessors does nothing on platforms where the machine's CPU usage is not available.
 func fitProcessors(context.Context, *slog.Logger, func() bool) {}

@@ -6,8 +6,7 @@ import (
 	"runtime"
 )
 
-// Sampling of what goroutines wait for: one contended lock of mutexFraction, and one
-// wait for each blockNanoseconds that goroutines spent waiting.
+// Sampling rates: one in mutexFraction lock contentions, and one blocking event per blockNanoseconds spent blocked.
 const (
 	mutexFraction    = 100
 	blockNanoseconds = 100_000

@@ -14,8 +14,8 @@ import (
 	"github.com/ringkv/ringkv/internal/version"
 )
 
-// redisFile returns a function that writes the keys and function libraries of the cluster, as they are at one moment, as an
-// RDB file.
+// rdbWriter returns a function that writes a consistent snapshot of the cluster's keys and function libraries as an RDB
+// file.
 func redisFile(k *backup.Keeper) func(ctx context.Context, w io.Writer) error {
 	return func(ctx context.Context, w io.Writer) error {
 		cut, err := k.Cut(ctx)

@@ -19,10 +19,10 @@ import (
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
-// peerFlags are what a node is told of TLS with its peers.
+// peerFlags configures TLS between nodes.
 type peerFlags struct {
 	files   pki.Files
-	name    string // of the cluster, in certificates
+	name    string // cluster name in the certificates
 	require bool
 }
 
@@ -50,11 +50,11 @@ func (f *peerFlags) check() error {
 	return nil
 }
 
-// peerTLS is a node's certificate for its peers. Nil is a node without.
+// peerTLS holds a node's peer certificate. A nil *peerTLS means that the node has none.
 type peerTLS struct {
 	source *pki.Watched
 	name   pki.Name
-	node   atomic.Pointer[node.Node] // set once it is open
+	node   atomic.Pointer[node.Node] // set once the node is open
 }
 
 // open reads the certificate, if the node has one.
@@ -73,7 +73,7 @@ func (f *peerFlags) open(logger *slog.Logger) (*peerTLS, error) {
 	return &peerTLS{source: source, name: name}, nil
 }
 
-// tell completes the options of the node.
+// configure sets the node's peer TLS options.
 func (p *peerTLS) tell(o *node.Options) {
 	if p == nil {
 		return
@@ -93,7 +93,7 @@ func (p *peerTLS) status() cluster.PeerTLSStatus {
 	return s
 }
 
-// serve returns the peer port as it is to be served for a node.
+// serve wraps the peer listener and handler with TLS and authorization, if the node has a certificate.
 func (p *peerTLS) serve(n *node.Node, l net.Listener, h http.Handler, logger *slog.Logger) (net.Listener, http.Handler, error) {
 	if p == nil {
 		if n.RequiresPeerTLS() {
@@ -106,7 +106,7 @@ func (p *peerTLS) serve(n *node.Node, l net.Listener, h http.Handler, logger *sl
 	return transport.Listen(l, pki.ServerConfig(p.source), logger), port.Guard(h), nil
 }
 
-// warnIfOpen tells who starts a node by hand what strangers can do with it.
+// warnIfOpen logs a warning if the node is reachable from the network without authentication.
 func (f *flags) warnIfOpen(n *node.Node, l *listeners, logger *slog.Logger) {
 	ip := l.resp.Addr().(*net.TCPAddr).IP
 	if ip.IsLoopback() || f.peers.files.Cert != "" || f.requireLogin || n.Users().Mode() != cluster.AccessOpen {

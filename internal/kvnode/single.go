@@ -22,14 +22,14 @@ import (
 )
 
 const (
-	singleName = "n1" // of a node that founds a cluster and was given no name
+	singleName = "n1" // default name of a node that bootstraps a cluster
 
-	// foundTimeout bounds the making of a cluster on a slow disk.
+	// bootstrapTimeout bounds the creation of a cluster, allowing for a slow disk.
 	foundTimeout = time.Minute
 )
 
-// single keeps the record of a cluster that a node has founded: in the folder coordinator
-// of its own, where kvctl coordinate --dir goes on with it and takes other nodes in.
+// singleNodeCluster manages the coordinator record of a cluster that a node bootstrapped itself. The record is in the
+// node's coordinator subdirectory, where kvctl coordinate --dir can take it over to add nodes.
 type single struct {
 	dir   string
 	store coordinator.Store
@@ -40,8 +40,7 @@ func singleIn(dir string) single {
 	return single{dir, coordinator.NewFileStore(filepath.Join(dir, "coordinator.json"))}
 }
 
-// founder returns the node that founded the cluster, as the record knows it; nil if there
-// is no record, or none that can be read.
+// founder returns the member that bootstrapped the cluster, or nil if the record is missing or unreadable.
 func (s single) founder() *cluster.Member {
 	record, err := s.store.Load(context.Background())
 	if err != nil || record.Map == nil || len(record.Map.Initial) == 0 || len(record.Map.Initial[0]) == 0 {
@@ -50,7 +49,7 @@ func (s single) founder() *cluster.Member {
 	return record.Map.Member(record.Map.Initial[0][0].Node)
 }
 
-// found makes a cluster of one of a new node.
+// bootstrap creates a single-node cluster from a new node.
 func (s single) found(ctx context.Context, n *node.Node, name string, databases ring.Layout) error {
 	if err := os.MkdirAll(s.dir, 0o755); err != nil {
 		return fmt.Errorf("create the directory for the cluster record: %w", err)
@@ -63,8 +62,8 @@ func (s single) found(ctx context.Context, n *node.Node, name string, databases 
 	return nil
 }
 
-// update tells a cluster that still is of one how the node is reached now. With more nodes
-// there is a coordinator for that.
+// update records the node's current addresses if the cluster still has only this node. In a larger cluster the
+// coordinator does that.
 func (s single) update(ctx context.Context, n *node.Node, name string, logger *slog.Logger) {
 	record, err := s.store.Load(ctx)
 	if err == nil && (record.Map == nil || len(record.Map.Members) != 1 || record.Map.Members[0].ID != n.ID()) {
@@ -80,8 +79,8 @@ func (s single) update(ctx context.Context, n *node.Node, name string, logger *s
 	}
 }
 
-// settle founds the cluster of a new node that is to have one of its own. Every other new node
-// waits for a coordinator. A node that has been in a cluster never founds another one.
+// initCluster bootstraps a cluster if the node is new and standalone. Any other new node waits for a coordinator. A
+// node that has belonged to a cluster never bootstraps another.
 func (f *flags) settle(ctx context.Context, n *node.Node, logger *slog.Logger) error {
 	if f.awaitRestore {
 		n.AwaitRestore()
@@ -103,8 +102,7 @@ func (f *flags) settle(ctx context.Context, n *node.Node, logger *slog.Logger) e
 	return nil
 }
 
-// greet tells people what to know about a node that is a cluster of its own: where the data
-// is, how to use it, how to add others, and where to look at it.
+// printBanner prints a standalone node's data directory, an example command, how to add nodes, and the console's URL.
 func (f *flags) greet(w io.Writer, n *node.Node, l *listeners) {
 	own := singleIn(f.dir)
 	if t, taken := n.Placement(); !taken || len(t.Map.Members) != 1 || own.founder() == nil {
@@ -118,7 +116,7 @@ func (f *flags) greet(w io.Writer, n *node.Node, l *listeners) {
 	fmt.Fprintf(w, "Console:   http://localhost:%d\n", port(l.http))
 }
 
-// nearHost is where this machine reaches the node.
+// localHost returns the host at which this machine reaches the node.
 func (f *flags) nearHost() string {
 	if ip, err := netip.ParseAddr(f.bind); err == nil && !ip.IsUnspecified() {
 		return f.bind
@@ -133,10 +131,10 @@ func absolute(dir string) string {
 	return dir
 }
 
-// errCoordinated: kvctl coordinate runs on the record, and does what is needed.
+// errCoordinated means that kvctl coordinate holds the record and will make any changes.
 var errCoordinated = errors.New("another process is coordinating the cluster")
 
-// coordinate does what a coordinator does until all is as wanted.
+// coordinate runs an in-process coordinator until the cluster has converged.
 func (s single) coordinate(ctx context.Context, n *node.Node, name string, databases ring.Layout) error {
 	lock, err := vfs.OS{}.Lock(filepath.Join(s.dir, "lock"))
 	if err != nil {
@@ -168,7 +166,7 @@ func (s single) coordinate(ctx context.Context, n *node.Node, name string, datab
 		for _, b := range result.Blocked {
 			switch b.Reason {
 			case coordinator.ReasonDataLost, coordinator.ReasonForeignData, coordinator.ReasonStaleRecord:
-				return errors.New(b.Message) // time changes nothing about it
+				return errors.New(b.Message) // retrying cannot help
 			}
 			blocked = append(blocked, b.Message)
 		}

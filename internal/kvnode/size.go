@@ -18,9 +18,9 @@ func sizeVar[N int | int64](flags *pflag.FlagSet, bytes *N, name string, value N
 	flags.Var(sizeValue[N]{bytes}, name, usage)
 }
 
-// Set implements pflag.Value. What a negative number means is the flag's business.
+// Set implements pflag.Value. Each flag defines the meaning of negative values.
 func (s sizeValue[N]) Set(text string) error {
-	n, err := strconv.ParseInt(text, 0, 64) // as the library reads numbers
+	n, err := strconv.ParseInt(text, 0, 64) // the syntax of pflag's integer flags
 	if err != nil {
 		var size uint64
 		size, err = humanize.ParseBytes(text)

@@ -16,16 +16,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node"
 )
 
-// Reading the log is told of when it takes longer than firstTold, and then now and then.
+// Log replay reports progress after firstProgressDelay, and then every progressInterval.
 const (
 	firstTold = 2 * time.Second
 	nextTold  = 10 * time.Second
 )
 
-// errStoppedEarly: the process was to stop before the node had read its log.
+// errStoppedEarly means that the process was asked to stop during log replay.
 var errStoppedEarly = errors.New("stopped while replaying the log")
 
-// whenFree opens what is on the node's volume. For that long it tries again while another process has it.
+// retryWhileLocked calls open, retrying for up to lockTimeout while another process holds the volume's lock.
 func whenFree[T any](ctx context.Context, patience time.Duration, open func() (T, error)) (T, error) {
 	ctx, end := context.WithTimeout(ctx, patience)
 	defer end()
@@ -42,8 +42,8 @@ func whenFree[T any](ctx context.Context, patience time.Duration, open func() (T
 	}
 }
 
-// openNode reads the log, which takes minutes if there is much. If ctx ends meanwhile it
-// returns, and leaves the rest to the end of the process: the node stands every crash.
+// openNode opens the node and replays its log, which can take minutes. If ctx ends first, it returns and abandons the
+// replay to process exit, which is safe because the node tolerates a crash at any point.
 func openNode(ctx context.Context, o node.Options, patience time.Duration, logger *slog.Logger) (*node.Node, error) {
 	type outcome struct {
 		n   *node.Node
@@ -70,7 +70,7 @@ func openNode(ctx context.Context, o node.Options, patience time.Duration, logge
 	}
 }
 
-// sizeBelow returns the bytes of all files in a folder and below.
+// dirSize returns the total size of the files under dir.
 func sizeBelow(dir string) (size uint64) {
 	_ = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.Type().IsRegular() {
@@ -78,13 +78,12 @@ func sizeBelow(dir string) (size uint64) {
 				size += uint64(info.Size())
 			}
 		}
-		return nil // what cannot be read, or has just gone, is not counted
+		return nil // skip files that are unreadable or were just deleted
 	})
 	return size
 }
 
-// bytesRead returns how much the process has read in its life; 0 where the system does not
-// tell.
+// bytesRead returns the total bytes that the process has read, or 0 if the OS does not report it.
 func bytesRead() (n uint64) {
 	if b, err := os.ReadFile("/proc/self/io"); err == nil {
 		_, _ = fmt.Sscanf(string(b), "rchar: %d", &n)
@@ -92,8 +91,7 @@ func bytesRead() (n uint64) {
 	return n
 }
 
-// watchPort serves health and metrics. Until there is a node it says that the node is
-// starting.
+// monitoringPort serves health checks and metrics. Until the node is open, it responds that the node is starting.
 type watchPort struct{ serving atomic.Pointer[http.Handler] }
 
 func (p *watchPort) serve(h http.Handler) { p.serving.Store(&h) }

@@ -13,8 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestNobodyIsLetInBeforeTheLogWasRead: clients are refused, and so go on to another node, and
-// whoever asks for the health is told why.
+// Connections are refused so that clients try another node, and the health endpoint gives the reason.
 func TestNobodyIsLetInBeforeTheLogWasRead(t *testing.T) {
 	var f flags
 	s := pflag.NewFlagSet("kvnode", pflag.ContinueOnError)
@@ -52,8 +51,7 @@ func TestNobodyIsLetInBeforeTheLogWasRead(t *testing.T) {
 	require.Equal(t, http.StatusOK, health().Code)
 }
 
-// TestOnlyANodeThatNobodyPlansWithFoundsACluster: not a pod of the operator, nor what
-// kvctl and compose.yaml start.
+// Nodes started by the operator, kvctl or compose.yaml must not bootstrap a cluster.
 func TestOnlyANodeThatNobodyPlansWithFoundsACluster(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, c := range []struct {
@@ -63,7 +61,7 @@ func TestOnlyANodeThatNobodyPlansWithFoundsACluster(t *testing.T) {
 	}{
 		{"", true, "127.0.0.1"},
 		{"--resp-port=7777", true, "127.0.0.1"},
-		{"--bind=0.0.0.0", true, "0.0.0.0"}, // the image
+		{"--bind=0.0.0.0", true, "0.0.0.0"}, // the container image
 		{"--dir=x", false, "0.0.0.0"},
 		{"--dir=x --name=n1 --bind=127.0.0.1", false, "127.0.0.1"},
 		{"--name=demo-0 --dir=/data --bind= --advertise-host=demo-0.demo", false, "0.0.0.0"},
@@ -94,7 +92,7 @@ func TestPortsWithoutTLSCanBeKeptFromTheNetwork(t *testing.T) {
 	for _, x := range []net.Listener{l.resp, l.cluster, l.http} {
 		require.True(t, x.Addr().(*net.TCPAddr).IP.IsLoopback(), x.Addr())
 	}
-	for _, x := range []net.Listener{l.peer, l.metrics} { // they are for the network, and on all addresses for this moment
+	for _, x := range []net.Listener{l.peer, l.metrics} { // these stay on all addresses
 		require.True(t, x.Addr().(*net.TCPAddr).IP.IsUnspecified(), x.Addr())
 	}
 }

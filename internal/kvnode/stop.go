@@ -13,8 +13,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/resp"
 )
 
-// farewell is for how long clients are still accepted when the leaders have left. Kubernetes sends new ones to a pod for a moment
-// after it began to end. Without anybody there they would get no answer, not even a refusal, until their time is over.
+// acceptGracePeriod returns how long to keep accepting clients after leadership has been transferred. Kubernetes
+// briefly keeps routing new connections to a terminating pod. If the pod were gone, they would hang until they time out
+// instead of being refused.
 func (f *flags) farewell() time.Duration {
 	if _, inside := os.LookupEnv("KUBERNETES_SERVICE_HOST"); inside && !onlyHere(f.bind) {
 		return 3 * time.Second
@@ -22,8 +23,8 @@ func (f *flags) farewell() time.Duration {
 	return 0
 }
 
-// patience is for how long a node waits for the one before it, which may still have the volume: Kubernetes starts a pod that was
-// deleted by force while the old one says farewell.
+// volumeLockTimeout returns how long to wait for the previous process to release the volume. Kubernetes starts the
+// replacement for a force-deleted pod while the old one is still shutting down.
 func (f *flags) patience() time.Duration {
 	if f.farewell() == 0 {
 		return 0
@@ -31,7 +32,7 @@ func (f *flags) patience() time.Duration {
 	return 30 * time.Second
 }
 
-// onlyHere tells whether nobody on other machines can reach an address.
+// isLoopback reports whether host is reachable only from this machine.
 func onlyHere(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "localhost" || ip != nil && ip.IsLoopback()
@@ -51,7 +52,7 @@ func archive(n *node.Node, logger *slog.Logger) bool {
 	return err == nil
 }
 
-// stopGracefully hands all leaderships over and lets clients finish.
+// stopGracefully transfers leadership of all partitions and lets clients finish.
 func stopGracefully(n *node.Node, redis *resp.Server, api *http.Server, logger *slog.Logger, timeout, farewell time.Duration) {
 	// If all nodes are stopping, as when a namespace is deleted, this is the last moment at which every partition has a quorum.
 	archived := archive(n, logger)

@@ -33,7 +33,7 @@ func TestANodeWaitsForTheOneBeforeItToLeaveTheVolume(t *testing.T) {
 	after, err := whenFree(t.Context(), 10*time.Second, func() (io.Closer, error) {
 		lock, err := open()
 		if err != nil {
-			require.NoError(t, before.Close()) // it was still there, and goes now
+			require.NoError(t, before.Close()) // the previous process exits after the first attempt
 		}
 		return lock, err
 	})

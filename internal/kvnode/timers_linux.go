@@ -8,20 +8,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// timerSlack is how much later than asked for the clock may wake a thread. Go's monitor thread
-// wants to look after its processors every 20 µs while a node has something to do, and with
-// Linux's slack of 50 µs it nearly does: that is a quarter to a third of a node's processor
-// time. Raft's ticks are many times longer than this. What needs the monitor soon is a
-// thread that blocks for long, and syncs that take long block none (see package vfs).
+// timerSlack is how late the kernel may wake a sleeping thread. Go's sysmon thread tries to wake every 20 µs while the
+// node is busy, and with Linux's default slack of 50 µs it nearly does, which costs a quarter to a third of the node's
+// CPU time. Raft ticks are many times longer than timerSlack. Only threads that block for long need sysmon promptly,
+// and slow syncs do not block a thread (see package vfs).
 const timerSlack = 4 * time.Millisecond
 
-// startedAgain is in the environment of the program that has started itself once more.
+// reexecEnv is the environment variable that marks the re-executed process.
 const startedAgain = "RINGKV_STARTED_AGAIN"
 
-// relaxTimers gives timerSlack to all threads of the process. A thread has it from the one that
-// started it, and the monitor starts before main does, so the program has to start once more.
-// It does so once, whatever comes of it: for threads with a real-time policy, for one, Linux
-// takes the value and keeps 0 (PR_SET_TIMERSLACK(2const)).
+// relaxTimers sets timerSlack for all threads of the process. Threads inherit the slack from their creator and sysmon
+// starts before main, so the program must re-execute itself. It does so at most once, whatever the result: for threads
+// with a real-time policy, for example, Linux accepts the value but keeps 0 (PR_SET_TIMERSLACK(2const)).
 func relaxTimers(start func(program string, arguments, environment []string) error) error {
 	if os.Getenv(startedAgain) != "" {
 		return os.Unsetenv(startedAgain)

@@ -16,7 +16,7 @@ func TestTheProgramStartsItselfOnceAtMost(t *testing.T) {
 	}
 	require.NoError(t, relaxTimers(start))
 	require.LessOrEqual(t, starts, 1, "none under a real-time policy")
-	t.Setenv(startedAgain, "1") // as that start has it, whatever its timers are like
+	t.Setenv(startedAgain, "1") // as in the re-executed process, whatever its slack
 	before := starts
 	require.NoError(t, relaxTimers(start))
 	require.Equal(t, before, starts)

@@ -23,9 +23,9 @@ import (
 	"github.com/ringkv/ringkv/internal/version"
 )
 
-// collector is where spans go, with OTLP over HTTP. OpenTelemetry's own client would bring all of gRPC into the program.
+// collector exports spans with OTLP over HTTP. OpenTelemetry's own client would link all of gRPC into the binary.
 type collector struct {
-	url     string // with a password, if it has one
+	url     string // may contain a password
 	shown   string
 	headers http.Header
 	client  *http.Client
@@ -35,13 +35,14 @@ type collector struct {
 
 var _ otlptrace.Client = (*collector)(nil)
 
-// collectorOf finds the collector in the flag, or where OpenTelemetry's programs look for it; nil: there is none.
+// newCollector returns a client for endpoint or, if that is empty, for the standard OpenTelemetry environment
+// variables. It returns nil if tracing is off.
 func collectorOf(endpoint string, logger *slog.Logger) (*collector, error) {
 	from, complete := "--otlp-endpoint", false
 	if endpoint == "" {
 		from = "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"
 		endpoint = os.Getenv(from)
-		complete = endpoint != "" // it has the path as well
+		complete = endpoint != "" // this variable includes the path
 	}
 	if endpoint == "" {
 		from = "OTEL_EXPORTER_OTLP_ENDPOINT"
@@ -69,14 +70,13 @@ func collectorOf(endpoint string, logger *slog.Logger) (*collector, error) {
 	return c, nil
 }
 
-// traced has the calls of an API traced, if there is a collector. What is left is sent at the end.
+// traced wraps api with tracing if a collector is configured. end flushes the remaining spans.
 func (f *flags) traced(api http.Handler, logger *slog.Logger) (traced http.Handler, end func(context.Context) error) {
-	c, _ := collectorOf(f.otlpEndpoint, logger) // checked
+	c, _ := collectorOf(f.otlpEndpoint, logger) // already validated
 	if c == nil {
 		return api, func(context.Context) error { return nil }
 	}
-	// Which share of the traces is taken, and what else is told of the node, is in OTEL_TRACES_SAMPLER and
-	// OTEL_RESOURCE_ATTRIBUTES.
+	// OTEL_TRACES_SAMPLER sets the sampling rate, and OTEL_RESOURCE_ATTRIBUTES adds attributes.
 	about, err := resource.New(context.Background(), resource.WithAttributes(
 		attribute.String("service.name", "ringkv"), attribute.String("service.instance.id", f.name), attribute.String("service.version", version.OfProgram()),
 	), resource.WithFromEnv())
@@ -93,7 +93,7 @@ func (*collector) Start(context.Context) error { return nil }
 // Stop implements otlptrace.Client.
 func (*collector) Stop(context.Context) error { return nil }
 
-// UploadTraces implements otlptrace.Client. What does not arrive is lost; the log says so once.
+// UploadTraces implements otlptrace.Client. Spans that fail to upload are dropped, which is logged once per outage.
 func (c *collector) UploadTraces(ctx context.Context, spans []*tracepb.ResourceSpans) error {
 	err := c.upload(ctx, spans)
 	if failing := err != nil; c.failing.Swap(failing) != failing {

@@ -14,19 +14,19 @@ import (
 	"time"
 )
 
-// AuthorityLife is how long an authority lasts that NewAuthority makes.
+// AuthorityLifetime is the lifetime of a CA created by NewAuthority.
 const AuthorityLife = 10 * 365 * 24 * time.Hour
 
-// early is how long before now a new certificate begins, for machines whose clocks are late.
+// clockSkewAllowance is how far new certificates are backdated, for machines whose clocks are behind.
 const early = time.Hour
 
-// Authority signs certificates.
+// Authority is a certificate authority (CA).
 type Authority struct {
 	certificate *x509.Certificate
 	key         crypto.Signer
 }
 
-// NewAuthority makes one with a new key. The name is for people.
+// NewAuthority creates a self-signed CA with a new key. The name becomes its common name.
 func NewAuthority(name string, now time.Time) (*Authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -49,8 +49,7 @@ func NewAuthority(name string, now time.Time) (*Authority, error) {
 	return &Authority{certificate, key}, nil
 }
 
-// ReadAuthority reads one from PEM: its certificate, which may be followed by others that
-// do not count, and its key.
+// ReadAuthority parses a PEM-encoded CA certificate and key. Any certificates after the first are ignored.
 func ReadAuthority(certPEM, keyPEM []byte) (*Authority, error) {
 	pair, err := tls.X509KeyPair(certPEM, keyPEM)
 	if err != nil {
@@ -63,17 +62,17 @@ func ReadAuthority(certPEM, keyPEM []byte) (*Authority, error) {
 	return &Authority{pair.Leaf, key}, nil
 }
 
-// PEM returns the authority for keeping. Only who signs needs the key.
+// PEM returns the PEM-encoded certificate and key. The key is needed only for signing.
 func (a *Authority) PEM() (certPEM, keyPEM []byte, err error) {
 	keyPEM, err = encodeKey(a.key)
 	return encodeCertificate(a.certificate.Raw), keyPEM, err
 }
 
-// Expires returns when the authority ends, and with it all that it signed.
+// Expires returns the expiry time of the CA, which also bounds all certificates it issued.
 func (a *Authority) Expires() time.Time { return a.certificate.NotAfter }
 
-// Issue makes a certificate of a role in a cluster, and its key, in PEM. It lasts for life
-// from now, but not longer than the authority.
+// Issue returns a PEM-encoded certificate and key for a role in cluster n. The certificate expires after lifetime, or
+// with the CA if that is sooner.
 func (a *Authority) Issue(role Role, n Name, life time.Duration, now time.Time) (certPEM, keyPEM []byte, err error) {
 	if !now.Before(a.certificate.NotAfter) {
 		return nil, nil, fmt.Errorf("the CA expired at %s: create a new one", a.certificate.NotAfter.UTC().Format(time.RFC3339))
@@ -91,7 +90,7 @@ func (a *Authority) Issue(role Role, n Name, life time.Duration, now time.Time) 
 		NotBefore: now.Add(-early), NotAfter: ends, BasicConstraintsValid: true,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}
-	if role == RoleNode { // it is dialed, too
+	if role == RoleNode { // nodes are also servers
 		template.ExtKeyUsage = append(template.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.certificate, key.Public(), a.key)

@@ -6,19 +6,19 @@ import (
 	"strings"
 )
 
-// ClientConfig returns with what to dial a node of cluster n, wherever it is. It has the
-// certificate and the authorities of this moment: ask for a new one for every connection.
+// ClientConfig returns the TLS configuration for dialing a node of cluster n at any address. It captures the current
+// certificate and CAs, so call it for every new connection.
 func ClientConfig(s Source, n Name) *tls.Config {
 	i := s.Identity()
 	return &tls.Config{
-		MinVersion:   tls.VersionTLS13, // both ends are ours
+		MinVersion:   tls.VersionTLS13, // both ends are ringkv
 		Certificates: []tls.Certificate{i.certificate},
 		RootCAs:      i.pool,
 		ServerName:   n.DNS(RoleNode),
 		NextProtos:   protocols,
 
-		DynamicRecordSizingDisabled: true, // small records are for browsers
-		VerifyConnection: func(state tls.ConnectionState) error { // x509 lets wildcards pass
+		DynamicRecordSizingDisabled: true, // small records only benefit browsers
+		VerifyConnection: func(state tls.ConnectionState) error { // x509 alone would accept wildcards
 			if role, ok := RoleOf(&state, n); !ok || role != RoleNode {
 				return fmt.Errorf("the certificate is for %s, not %s", strings.Join(state.PeerCertificates[0].DNSNames, ", "), n.DNS(RoleNode))
 			}
@@ -27,11 +27,11 @@ func ClientConfig(s Source, n Name) *tls.Config {
 	}
 }
 
-// protocols: a connection of HTTP/2 cannot be taken over by peers.
+// protocols excludes HTTP/2, because peers cannot hijack HTTP/2 connections.
 var protocols = []string{"http/1.1"}
 
-// ServerConfig returns with what to serve: whoever shows no certificate of the authorities
-// does not get through the handshake. What the others may do is up to the caller, by RoleOf.
+// ServerConfig returns a TLS configuration that requires a client certificate from a trusted CA. The caller authorizes
+// clients with RoleOf.
 func ServerConfig(s Source) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
@@ -45,15 +45,15 @@ func ServerConfig(s Source) *tls.Config {
 				NextProtos:   protocols,
 
 				DynamicRecordSizingDisabled: true,
-				// A session that is taken up again would rest on a certificate of before.
+				// A resumed session would rely on an earlier certificate.
 				SessionTicketsDisabled: true,
 			}, nil
 		},
 	}
 }
 
-// RoleOf returns what the other end of a connection is in cluster n. It is nothing if there
-// is no TLS (state is nil), for another cluster's certificate, and for one with several roles.
+// RoleOf returns the role in cluster n of a connection's peer. It returns false if there is no TLS (state is nil), if
+// the certificate is for another cluster, or if it names several roles.
 func RoleOf(state *tls.ConnectionState, n Name) (Role, bool) {
 	if state == nil || len(state.VerifiedChains) == 0 {
 		return "", false

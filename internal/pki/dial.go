@@ -9,12 +9,11 @@ import (
 	"syscall"
 )
 
-// Dial connects and shakes hands. If plain is allowed and the other end does not speak TLS,
-// it connects once more and returns that connection as it is.
+// Dial connects and performs a TLS handshake. If allowPlain is true and the server does not speak TLS, it reconnects
+// and returns the plaintext connection.
 //
-// There is no memory of who spoke TLS before: a node that is started without a certificate
-// must be reached, and whoever could pretend to be one can talk to the nodes without TLS as
-// well, until TLS is required.
+// Dial does not remember which servers used TLS before. A node restarted without a certificate must remain reachable,
+// and an attacker who could impersonate one can talk to the nodes in plaintext anyway until TLS is required.
 func Dial(ctx context.Context, connect func(context.Context) (net.Conn, error), config *tls.Config, plain bool) (net.Conn, error) {
 	conn, err := connect(ctx)
 	if err != nil {
@@ -31,9 +30,9 @@ func Dial(ctx context.Context, connect func(context.Context) (net.Conn, error), 
 	return nil, fmt.Errorf("TLS with %s: %w", conn.RemoteAddr(), err)
 }
 
-// speaksNoTLS tells from the error of a handshake whether the other end is a server of plain
-// HTTP. That one answers with status 400, which can get lost when it closes the connection
-// before it has read all of the client's greeting.
+// isPlaintextServer reports whether a handshake error indicates a plain HTTP server. Such a server responds with status
+// 400, but the response can be lost to a connection reset if it closes the connection before reading the whole
+// ClientHello.
 func speaksNoTLS(err error) bool {
 	return errors.As(err, new(tls.RecordHeaderError)) || errors.Is(err, syscall.ECONNRESET)
 }

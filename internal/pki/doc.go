@@ -1,20 +1,18 @@
-// Package pki makes and checks the certificates by which the nodes of a cluster, its
-// coordinator and its tools know each other.
+// Package pki issues and verifies the certificates with which a cluster's nodes, coordinator and tools authenticate
+// each other.
 //
-// A certificate says in its DNS name what its holder is, and of which cluster:
+// A certificate's DNS name states its holder's role and cluster:
 //
 //	node.demo.shop.ringkv.internal      a node of cluster demo in namespace shop
-//	operator.demo.shop.ringkv.internal  its coordinator, or who changes it by hand
-//	viewer.demo.shop.ringkv.internal    who may look and change nothing
+//	operator.demo.shop.ringkv.internal  its coordinator, or an administrator
+//	viewer.demo.shop.ringkv.internal    a read-only client
 //
-// Names are compared literally. So one authority can serve many clusters, and a
-// certificate of one of them is worth nothing to the others. Nobody looks these names up:
-// who dials a node asks for the name, whatever the address.
+// Names are compared literally, so one CA can serve many clusters without a certificate for one being valid in another.
+// The names are never resolved: a client expects the node name regardless of the address it dials.
 //
-// The peer port takes TLS 1.3 with certificates at both ends (ClientConfig, ServerConfig), and
-// plain connections as long as a cluster is on its way there (Dial).
+// The peer port uses mutual TLS 1.3 (ClientConfig, ServerConfig). It also accepts plaintext connections while a cluster
+// is migrating to TLS (Dial).
 //
-// Several authorities can be trusted at a time, as PEM one after the other. That is how an
-// authority is replaced: first all trust both, then all certificates are made anew, then
-// the old one is forgotten.
+// Several CAs can be trusted at once by concatenating their PEM certificates. To rotate a CA, first trust both
+// everywhere, then reissue all certificates, then remove the old CA.
 package pki

@@ -10,17 +10,17 @@ import (
 	"time"
 )
 
-// defaultName is that of a cluster whose owner gave it none.
+// defaultName is the cluster name used when none is given.
 const defaultName = "ringkv.local"
 
-// In returns the files of a role in a folder that Init made.
+// FilesIn returns the files of a role in a directory created by Init.
 func In(dir string, role Role) Files {
 	return Files{Cert: filepath.Join(dir, string(role)+".crt"), Key: filepath.Join(dir, string(role)+".key"), CA: filepath.Join(dir, "ca.crt")}
 }
 
-// Init makes an authority in a folder, and a certificate for each role: ca.crt, ca.key,
-// node.crt, node.key and so on, which only the owner can read. An authority that is there
-// stays, and the certificates are made anew. An empty name takes that of before.
+// Init creates a CA and a certificate for each role in dir: ca.crt, ca.key, node.crt, node.key and so on, readable only
+// by their owner. An existing CA is kept and the certificates are reissued. An empty name defaults to that of the
+// existing CA.
 func Init(dir, name string, life time.Duration, now time.Time) (Name, error) {
 	authority, err := authorityIn(dir)
 	if err != nil {
@@ -63,7 +63,7 @@ func Init(dir, name string, life time.Duration, now time.Time) (Name, error) {
 	return n, nil
 }
 
-// authorityIn returns the authority in a folder, or nil if there is none.
+// loadAuthority loads the CA in dir. It returns nil if there is none.
 func authorityIn(dir string) (*Authority, error) {
 	certPEM, err := os.ReadFile(filepath.Join(dir, "ca.crt"))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -83,8 +83,8 @@ func authorityIn(dir string) (*Authority, error) {
 	return a, nil
 }
 
-// writePair replaces a certificate and its key, the key first: nothing counts without the
-// certificate.
+// writePair replaces a certificate and its key. It writes the key first, because a key without a certificate is
+// ignored.
 func writePair(dir, name string, certPEM, keyPEM []byte) error {
 	for _, f := range []struct {
 		name    string

@@ -17,22 +17,21 @@ import (
 	"github.com/ringkv/ringkv/internal/certificate"
 )
 
-// Identity is a certificate with its key, and the authorities that its holder trusts. It
-// does not change.
+// Identity is a certificate with its key and the CAs that its holder trusts. It is immutable.
 type Identity struct {
 	certificate tls.Certificate
 	authorities []*x509.Certificate
 	pool        *x509.CertPool // of authorities
 }
 
-// Source says who the process is at the moment. It is asked for every new connection, so it
-// is how a certificate is renewed without a restart.
+// Source provides the current identity of the process. It is consulted for every new connection, so certificates can be
+// renewed without a restart.
 type Source interface{ Identity() *Identity }
 
-// Identity implements Source: for a process that keeps one.
+// Identity implements Source for a fixed identity.
 func (i *Identity) Identity() *Identity { return i }
 
-// ReadIdentity reads one from PEM. caPEM has one or more authorities.
+// ReadIdentity parses a PEM-encoded identity. caPEM holds one or more CA certificates.
 func ReadIdentity(certPEM, keyPEM, caPEM []byte) (*Identity, error) {
 	pair, err := tls.X509KeyPair(certPEM, keyPEM)
 	if err != nil {
@@ -56,11 +55,10 @@ func ReadIdentity(certPEM, keyPEM, caPEM []byte) (*Identity, error) {
 	return i, nil
 }
 
-// Expires returns when the certificate ends.
+// Expires returns the expiry time of the certificate.
 func (i *Identity) Expires() time.Time { return i.certificate.Leaf.NotAfter }
 
-// Authorities returns the SHA-256 fingerprints of the authorities that are trusted, in
-// hexadecimal digits, sorted.
+// Authorities returns the sorted, hex-encoded SHA-256 fingerprints of the trusted CAs.
 func (i *Identity) Authorities() []string {
 	prints := make([]string, 0, len(i.authorities))
 	for _, a := range i.authorities {
@@ -71,9 +69,8 @@ func (i *Identity) Authorities() []string {
 	return slices.Compact(prints)
 }
 
-// Check says why others would not take the holder for what role says, or nil. A certificate
-// that has ended, or begins later, is an *OutOfTime, and all else about it is fine: it may
-// be renewed, or the clock set.
+// Check returns an error if peers would not accept the identity for role in cluster n. It returns a *ValidityError only
+// if the certificate is expired or not yet valid and is otherwise correct; renewing it or setting the clock fixes that.
 func (i *Identity) Check(n Name, role Role, now time.Time) error {
 	leaf := i.certificate.Leaf
 	if has, ok := n.roleIn(leaf.DNSNames); !ok || has != role {
@@ -89,14 +86,14 @@ func (i *Identity) Check(n Name, role Role, now time.Time) error {
 	}
 	intermediates := x509.NewCertPool()
 	for _, der := range i.certificate.Certificate[1:] {
-		if c, err := x509.ParseCertificate(der); err == nil { // a bad one proves nothing, as for those who are shown it
+		if c, err := x509.ParseCertificate(der); err == nil { // a malformed certificate cannot complete the chain
 			intermediates.AddCert(c)
 		}
 	}
 	for _, use := range uses {
 		_, err := leaf.Verify(x509.VerifyOptions{
 			Roots: i.pool, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{use},
-			CurrentTime: leaf.NotBefore.Add(leaf.NotAfter.Sub(leaf.NotBefore) / 2), // the time has its own words below
+			CurrentTime: leaf.NotBefore.Add(leaf.NotAfter.Sub(leaf.NotBefore) / 2), // the validity period is checked below
 		})
 		switch invalid, ok := errors.AsType[x509.CertificateInvalidError](err); {
 		case ok && invalid.Reason == x509.IncompatibleUsage:
@@ -111,7 +108,7 @@ func (i *Identity) Check(n Name, role Role, now time.Time) error {
 	return nil
 }
 
-// OutOfTime is a certificate that is not valid at the moment.
+// ValidityError reports that a certificate is expired or not yet valid.
 type OutOfTime struct{ Begins, Ends, Now time.Time }
 
 func (e *OutOfTime) Error() string {
@@ -122,18 +119,18 @@ func (e *OutOfTime) Error() string {
 	return fmt.Sprintf("the certificate expired at %s, and the current time is %s: renew it, or check the clock", e.Ends.UTC().Format(time.RFC3339), now)
 }
 
-// Files are in PEM.
+// Files names the PEM files of an identity.
 type Files struct {
 	Cert, Key string // Cert may hold intermediate certificates
-	CA        string // the authorities that are trusted
+	CA        string // the trusted CAs
 }
 
-// Watched is a Source of files that somebody replaces while the process runs.
+// Watched is a Source that reloads its files when they change.
 type Watched struct {
 	files *certificate.Watched[*Identity]
 }
 
-// Read reads the files once, for who is soon done.
+// Read reads the files once. It is meant for short-lived processes.
 func (f Files) Read() (*Identity, error) {
 	var contents [3][]byte
 	for i, name := range []string{f.Cert, f.Key, f.CA} {
@@ -145,9 +142,9 @@ func (f Files) Read() (*Identity, error) {
 	return ReadIdentity(contents[0], contents[1], contents[2])
 }
 
-// Open reads the files of somebody who is role in cluster n. What nobody would take is an
-// error now; later it is logged, and what was there before stays in use. A certificate that
-// is out of time is taken: it may be renewed.
+// Open loads the identity for role in cluster n and fails if peers would not accept it. If the files become invalid
+// later, the error is logged and the previous identity stays in use. A certificate outside its validity period is
+// accepted with a warning, because it may still be renewed.
 func (f Files) Open(n Name, role Role, logger *slog.Logger) (*Watched, error) {
 	files, err := certificate.Watch([]string{f.Cert, f.Key, f.CA}, func(contents [][]byte) (*Identity, error) {
 		i, err := ReadIdentity(contents[0], contents[1], contents[2])

@@ -5,24 +5,24 @@ import (
 	"strings"
 )
 
-// Role says what the holder of a certificate may do at the peer port.
+// Role determines what the holder of a certificate may do on the peer port.
 type Role string
 
 // The roles.
 const (
-	RoleNode     Role = "node"     // talks to nodes as one of them
-	RoleOperator Role = "operator" // looks at nodes and changes them
-	RoleViewer   Role = "viewer"   // looks at nodes
+	RoleNode     Role = "node"     // acts as a member of the cluster
+	RoleOperator Role = "operator" // inspects and changes nodes
+	RoleViewer   Role = "viewer"   // inspects nodes
 )
 
 var roles = []Role{RoleNode, RoleOperator, RoleViewer}
 
 const domain = "ringkv.internal"
 
-// Name is that of a cluster. Without Kubernetes both parts are whatever its owner likes.
+// Name identifies a cluster. Outside Kubernetes, both parts are arbitrary DNS labels.
 type Name struct{ Cluster, Namespace string }
 
-// ParseName reads CLUSTER.NAMESPACE.
+// ParseName parses a name of the form CLUSTER.NAMESPACE.
 func ParseName(text string) (Name, error) {
 	cluster, namespace, _ := strings.Cut(text, ".")
 	if !isLabel(cluster) || !isLabel(namespace) {
@@ -31,7 +31,7 @@ func ParseName(text string) (Name, error) {
 	return Name{cluster, namespace}, nil
 }
 
-// isLabel tells whether a text can be one part of a DNS name.
+// isLabel reports whether s is a valid lowercase DNS label.
 func isLabel(s string) bool {
 	if s == "" || len(s) > 63 || s[0] == '-' || s[len(s)-1] == '-' {
 		return false
@@ -41,14 +41,14 @@ func isLabel(s string) bool {
 	})
 }
 
-// String returns what ParseName reads.
+// String returns the name in the form that ParseName accepts.
 func (n Name) String() string { return n.Cluster + "." + n.Namespace }
 
 // DNS returns the name that a certificate must have for a role.
 func (n Name) DNS(role Role) string { return string(role) + "." + n.String() + "." + domain }
 
-// roleIn returns the role that the names of a certificate give. One that has several roles
-// has none: which one counts would be a guess.
+// roleIn returns the role granted by a certificate's DNS names. A certificate that names several roles is ambiguous and
+// gets none.
 func (n Name) roleIn(names []string) (role Role, ok bool) {
 	for _, r := range roles {
 		for _, name := range names {

@@ -29,7 +29,7 @@ func newAuthority(t *testing.T) *pki.Authority {
 	return a
 }
 
-// identity issues a certificate for a day from start on, for who trusts these authorities.
+// newIdentity issues a certificate that is valid for a day from start. The identity trusts the given CAs.
 func identity(t *testing.T, a *pki.Authority, role pki.Role, n pki.Name, start time.Time, trusted ...*pki.Authority) *pki.Identity {
 	cert, key, err := a.Issue(role, n, 24*time.Hour, start)
 	require.NoError(t, err)
@@ -44,8 +44,8 @@ func identity(t *testing.T, a *pki.Authority, role pki.Role, n pki.Name, start t
 	return i
 }
 
-// meet lets a client and a server shake hands. It returns who the client is to the server
-// ("" is nobody), or why one of them did not want the other.
+// handshake connects a client to a server. It returns the client's role as the server sees it ("" for none), or an
+// error if either side rejected the other.
 func meet(t *testing.T, client, server *pki.Identity) (role pki.Role, err error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -67,7 +67,7 @@ func meet(t *testing.T, client, server *pki.Identity) (role pki.Role, err error)
 		served <- err
 	}()
 	conn := tls.Client(near, pki.ClientConfig(client, demo))
-	_, err = conn.Read(make([]byte, 1)) // the server looks at the client after the client is content
+	_, err = conn.Read(make([]byte, 1)) // in TLS 1.3, the server verifies the client after the client's handshake ends
 	near.Close()
 	return role, errors.Join(err, <-served)
 }
@@ -106,8 +106,7 @@ func TestWhoSomebodyIsDependsOnAuthorityNameAndTime(t *testing.T) {
 	require.False(t, ok, "without TLS there is no %s", role)
 }
 
-// TestNamesAreLiteral: a certificate of a company's own authority may have a wildcard, or
-// several names.
+// Certificates from an external CA may have a wildcard or several names.
 func TestNamesAreLiteral(t *testing.T) {
 	ours := newAuthority(t)
 	node := identity(t, ours, pki.RoleNode, demo, time.Now(), ours)
@@ -122,7 +121,7 @@ func TestNamesAreLiteral(t *testing.T) {
 	}
 }
 
-// identityNamed makes a certificate as other tools than ours can.
+// newIdentityWithNames issues a certificate with arbitrary DNS names, as external tools can.
 func identityNamed(t *testing.T, a *pki.Authority, names []string) *pki.Identity {
 	caPEM, caKey, err := a.PEM()
 	require.NoError(t, err)
@@ -181,7 +180,7 @@ func TestReplacedFilesAreUsedForTheNextConnection(t *testing.T) {
 	require.ErrorContains(t, err, "node.crt")
 	require.ErrorContains(t, err, "must have the DNS name node.demo.shop")
 
-	write(demo, -time.Minute) // a node starts with it, and is renewed
+	write(demo, -time.Minute) // a node may start with an expired certificate that is renewed later
 	source, err := files.Open(demo, pki.RoleNode, logger)
 	require.NoError(t, err)
 	_, err = meet(t, source.Identity(), source.Identity())

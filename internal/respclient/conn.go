@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// dialTimeout bounds the wait for a connection, besides the caller's context.
+// dialTimeout bounds connecting, in addition to the caller's context.
 const dialTimeout = 2 * time.Second
 
-// Conn is a connection to one server. One goroutine uses it at a time.
+// Conn is a connection to one server. It is not safe for concurrent use.
 type Conn struct {
 	conn  net.Conn
 	in    *bufio.Reader
@@ -28,18 +28,17 @@ func Dial(ctx context.Context, address string) (*Conn, error) {
 	return NewConn(conn), nil
 }
 
-// NewConn makes a Conn of a connection that is there, such as one with TLS.
+// NewConn wraps an established connection, such as a TLS connection.
 func NewConn(conn net.Conn) *Conn {
 	return &Conn{conn: conn, in: bufio.NewReaderSize(conn, 64<<10)}
 }
 
-// Close drops the connection. Any goroutine may call it: who waits for an answer
-// gets an error.
+// Close closes the connection. Any goroutine may call it; a pending read then fails.
 func (c *Conn) Close() error { return c.conn.Close() }
 
-// Do sends one command and returns its reply, which is valid until the next call.
-// An error reply is returned as a ServerError beside it. After any other error the
-// command may have been executed or not, and the connection is of no more use.
+// Do sends one command and returns its reply, which is valid until the next call. For an error reply it also returns a
+// ServerError. After any other error the command may or may not have been executed, and the connection must not be
+// reused.
 func (c *Conn) Do(ctx context.Context, words ...string) (*Reply, error) {
 	stop := context.AfterFunc(ctx, func() { _ = c.conn.SetDeadline(time.Unix(1, 0)) })
 	defer stop()
@@ -53,7 +52,7 @@ func (c *Conn) Do(ctx context.Context, words ...string) (*Reply, error) {
 	return &c.reply, c.reply.Err()
 }
 
-// explain prefers the reason for which the wait was ended.
+// wrapError adds the server's address to err, and substitutes the context's error if ctx has ended.
 func (c *Conn) explain(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		err = ctx.Err()
@@ -61,17 +60,17 @@ func (c *Conn) explain(ctx context.Context, err error) error {
 	return fmt.Errorf("%s: %w", c.conn.RemoteAddr(), err)
 }
 
-// SetDeadline bounds the reads and writes to come; the zero time means no bound.
+// SetDeadline sets the deadline for reads and writes. The zero time means no deadline.
 func (c *Conn) SetDeadline(t time.Time) error { return c.conn.SetDeadline(t) }
 
-// Write sends encoded commands (see AppendCommand) in one go.
+// Write sends encoded commands (see AppendCommand) in a single write.
 func (c *Conn) Write(commands []byte) error {
 	_, err := c.conn.Write(commands)
 	return err
 }
 
-// Read reads the next reply into into, whose memory it uses again.
+// Read reads the next reply, reusing the memory of into.
 func (c *Conn) Read(into *Reply) error { return into.Read(c.in) }
 
-// Stream returns what the server sends, for what is no reply.
+// Stream returns the underlying reader, for data that is not a RESP reply.
 func (c *Conn) Stream() *bufio.Reader { return c.in }

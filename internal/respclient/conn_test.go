@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// answering is a server that sends answer once it has read a whole command.
+// dialFakeServer connects to a server that sends response after reading one command.
 func answering(t *testing.T, answer string) *Conn {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -28,7 +28,7 @@ func answering(t *testing.T, answer string) *Conn {
 		var command Reply // a command is an array of bulk strings
 		if command.read(in, 0) == nil {
 			_, _ = io.WriteString(conn, answer)
-			_, _ = io.Copy(io.Discard, conn) // until the client has gone
+			_, _ = io.Copy(io.Discard, conn) // until the client disconnects
 		}
 	}()
 	c, err := Dial(t.Context(), listener.Addr().String())

@@ -1,4 +1,3 @@
-// Package respclient is a small Redis client for the tools: one connection that is
-// used by one goroutine, without retries, redirects or hidden state, so that what
-// happened is what was asked for. It speaks RESP2.
+// Package respclient is a minimal RESP2 client for ringkv's tools. It uses one connection from one goroutine and has no
+// retries, redirects or hidden state, so the server receives exactly the commands that the caller sends.
 package respclient

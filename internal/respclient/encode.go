@@ -2,8 +2,7 @@ package respclient
 
 import "strconv"
 
-// AppendCommand appends a command of these words in the form that every Redis
-// server takes.
+// AppendCommand appends a command, encoded as an array of bulk strings.
 func AppendCommand[T string | []byte](dst []byte, words ...T) []byte {
 	dst = append(dst, '*')
 	dst = strconv.AppendInt(dst, int64(len(words)), 10)
@@ -14,7 +13,7 @@ func AppendCommand[T string | []byte](dst []byte, words ...T) []byte {
 	return dst
 }
 
-// AppendBulk appends one word of a command.
+// AppendBulk appends one argument as a bulk string.
 func AppendBulk[T string | []byte](dst []byte, b T) []byte {
 	dst = append(dst, '$')
 	dst = strconv.AppendInt(dst, int64(len(b)), 10)

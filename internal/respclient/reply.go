@@ -11,11 +11,11 @@ import (
 	"strings"
 )
 
-// ErrProtocol marks bytes that are no RESP2: the peer is no Redis server, or the
-// connection is out of step. It is of no more use.
+// ErrProtocol indicates data that is not valid RESP2: the peer is not a Redis server, or the connection is out of sync.
+// The connection must not be reused.
 var ErrProtocol = errors.New("not a valid Redis reply")
 
-// The kinds of replies: their first byte on the wire.
+// Reply kinds, identified by their first byte.
 const (
 	Simple  = '+'
 	Failure = '-'
@@ -24,26 +24,26 @@ const (
 	Array   = '*'
 )
 
-// Limits of what is believed of a peer before memory is taken for it.
+// Limits on announced sizes, checked before memory is allocated.
 const (
 	maxBulkBytes = 512 << 20
 	maxElements  = 1 << 20
-	maxDepth     = 32 // of arrays in arrays
-	// firstBytes is for how much of a bulk string memory is taken before any of it is there.
+	maxDepth     = 32 // of nested arrays
+	// initialBulkBytes is the most that is allocated for a bulk string before any of it has arrived.
 	firstBytes = 1 << 20
 )
 
-// Reply is one answer.
+// Reply is a RESP2 reply.
 type Reply struct {
 	Kind byte
-	// Null is a missing bulk string or array.
+	// Null is set for a null bulk string or array.
 	Null bool
 	// Text is the line of Simple, Failure and Integer, and the bytes of Bulk.
 	Text     []byte
 	Elements []Reply
 }
 
-// Err returns the error that the server answered, or nil.
+// Err returns a ServerError if r is an error reply, and nil otherwise.
 func (r *Reply) Err() error {
 	if r.Kind == Failure {
 		return ServerError(r.Text)
@@ -56,16 +56,16 @@ type ServerError string
 
 func (e ServerError) Error() string { return string(e) }
 
-// Prefix is the first word, which says what kind of error it is.
+// Prefix returns the error code, which is the first word.
 func (e ServerError) Prefix() string {
 	prefix, _, _ := strings.Cut(string(e), " ")
 	return prefix
 }
 
-// Read reads one reply into r, whose memory is used again.
+// Read reads one reply into r, reusing its memory.
 func (r *Reply) Read(in *bufio.Reader) error { return r.read(in, 0) }
 
-// read reads one reply into r, whose memory is used again. depth is in how many arrays it is.
+// read implements Read. depth is the number of enclosing arrays.
 func (r *Reply) read(in *bufio.Reader, depth int) error {
 	line, err := in.ReadSlice('\n')
 	if err != nil {
@@ -125,7 +125,7 @@ func (r *Reply) readBulk(in *bufio.Reader, n int) error {
 	return nil
 }
 
-// length reads a length; -1 stands for null.
+// parseLength parses a length; -1 means null.
 func length(digits []byte, most int) (int, error) {
 	n, err := strconv.Atoi(string(digits))
 	if err != nil || n < -1 || n > most {
@@ -134,7 +134,7 @@ func length(digits []byte, most int) (int, error) {
 	return n, nil
 }
 
-// Format writes the reply as redis-cli shows it to people.
+// Format writes the reply in the human-readable format of redis-cli.
 func (r *Reply) Format(w io.Writer) {
 	r.format(w, "")
 }

@@ -1,4 +1,4 @@
-// Package units writes figures as people read them.
+// Package units formats numbers for display.
 package units
 
 import (
@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Bytes returns a number of bytes with a binary unit: "512 B", "1.5 MiB".
+// Bytes formats a byte count with a binary unit: "512 B", "1.5 MiB".
 func Bytes(n uint64) string {
 	const unit = 1024
 	if n < unit {
@@ -23,7 +23,7 @@ func Bytes(n uint64) string {
 
 const prefixes = "KMGTPE"
 
-// Count returns a number with its thousands apart: "12,345".
+// Count formats a number with thousands separators: "12,345".
 func Count[T int | int64 | uint64](n T) string {
 	digits := fmt.Sprint(n)
 	start := 0
@@ -36,8 +36,7 @@ func Count[T int | int64 | uint64](n T) string {
 	return digits
 }
 
-// Plural returns a number with what it counts, whose singular is one: "1 partition",
-// "12 copies".
+// Plural formats a count followed by a noun in the matching form: "1 partition", "12 copies".
 func Plural[T int | int64 | uint64](n T, one string) string {
 	many := one + "s"
 	if stem, ok := strings.CutSuffix(one, "y"); ok && !strings.HasSuffix(stem, "e") {
@@ -49,7 +48,7 @@ func Plural[T int | int64 | uint64](n T, one string) string {
 	return Count(n) + " " + many
 }
 
-// Duration rounds to what matters: 3 digits or so.
+// Duration formats d with about three significant digits.
 func Duration(d time.Duration) string {
 	switch {
 	case d >= 10*time.Second:

@@ -12,7 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// nodes are two nodes of the KVCluster shop and one of another, all well, with an operator.
+// nodes holds the series of a healthy baseline: two nodes of the KVCluster shop, one node of another cluster, and an
+// operator.
 const nodes = `load 1m
   ringkv_map_epoch{namespace="web", pod="shop-0", container="kvnode"} 1x90
   ringkv_leaderless_partitions{namespace="web", pod="shop-0"} 0x90
@@ -25,15 +26,15 @@ const nodes = `load 1m
   ringkv_kvcluster_condition{kvcluster_namespace="web", kvcluster="shop", condition="BackedUp"} 1x90
 `
 
-// TestAlertsFireWhenSomethingMustBeDone looks at each alert when it should have fired, with its summary,
-// and when it should not: what is wrong is too little, too short, or meant to be.
+// TestAlertsFireWhenSomethingMustBeDone checks that each alert fires with the expected summary, and that it stays
+// silent if the condition is too minor, too brief or intentional.
 func TestAlertsFireWhenSomethingMustBeDone(t *testing.T) {
 	const condition = `ringkv_kvcluster_condition{kvcluster_namespace="web", kvcluster="shop", condition=`
 	for _, c := range []struct {
 		name, alert string
 		series      string
 		after       time.Duration
-		want        string // the summary; empty: it does not fire
+		want        string // expected summary; empty if the alert must not fire
 	}{
 		{"the operator says so", "RingkvUnavailable", "load 1m\n" + condition + `"Available"} 0x90`, 2 * time.Minute,
 			"KVCluster web/shop has unavailable partitions: bring its nodes back up"},
@@ -140,8 +141,8 @@ func TestAlertsFireWhenSomethingMustBeDone(t *testing.T) {
 	}
 }
 
-// firing returns the summaries with which an alert fires at a moment: its expression has had the same
-// labels for as long as the rule says.
+// firing returns the summaries of the alert instances that fire at the given time. An instance fires if the expression
+// has returned its labels for the rule's entire duration.
 func firing(t *testing.T, alert, series string, at time.Duration) []string {
 	all := rules(t)
 	i := slices.IndexFunc(all, func(r rule) bool { return r.Alert == alert })
@@ -159,7 +160,7 @@ func firing(t *testing.T, alert, series string, at time.Duration) []string {
 	summaries := []string{}
 	for _, s := range found {
 		if len(s.Floats) <= int(time.Duration(duration)/step) {
-			continue // it was not so all the time
+			continue // the condition did not hold throughout
 		}
 		last := promql.Sample{T: s.Floats[len(s.Floats)-1].T, F: s.Floats[len(s.Floats)-1].F, Metric: s.Metric}
 		data := template.AlertTemplateData(s.Metric.Map(), nil, "", last)

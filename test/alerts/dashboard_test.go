@@ -57,7 +57,7 @@ func TestTheDashboardAsksForMetricsThatExist(t *testing.T) {
 	}
 }
 
-// TestTheDashboardNamesWhatIsWrong: the first row names the firing alerts and the nodes that are down.
+// TestTheDashboardNamesWhatIsWrong checks that the first row lists the firing alerts and the nodes that are down.
 func TestTheDashboardNamesWhatIsWrong(t *testing.T) {
 	const two = `load 1m
   ringkv_nodes{namespace="web", pod="shop-0"} 3x30
@@ -90,7 +90,7 @@ func TestTheDashboardNamesWhatIsWrong(t *testing.T) {
 	}
 }
 
-// evaluate returns what a query of the dashboard finds of the cluster web/shop after 20 minutes.
+// evaluate runs a dashboard query for the cluster web/shop at the 20-minute mark.
 func evaluate(t *testing.T, expr, series string) promql.Vector {
 	t.Helper()
 	expr = strings.NewReplacer("$namespace", "web", "$cluster", "shop", "$__rate_interval", "5m").Replace(expr)
@@ -103,7 +103,7 @@ func evaluate(t *testing.T, expr, series string) promql.Vector {
 	return slices.Clone(found)
 }
 
-// TestNothingThatRestsEmptiesAGraph: Grafana draws no line at all if one of them has a value that is no number.
+// Idle series must not produce NaN, because Grafana draws no lines at all if any value is NaN.
 func TestNothingThatRestsEmptiesAGraph(t *testing.T) {
 	series := "load 1m"
 	for _, name := range []string{

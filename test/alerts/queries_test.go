@@ -1,5 +1,5 @@
-// Package alerts holds the alerts and the dashboard of the chart to their word, with the query engine of
-// Prometheus. It is a module of its own, so that nobody who uses ringkv gets that engine with it.
+// Package alerts tests the chart's alerts and dashboard with the Prometheus query engine. It is a separate module so
+// that ringkv does not depend on that engine.
 package alerts
 
 import (
@@ -14,7 +14,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// read returns a file of the project.
+// read returns the contents of a file in the repository.
 func read(t *testing.T, name string) string {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join("..", "..", name))
@@ -22,7 +22,7 @@ func read(t *testing.T, name string) string {
 	return string(b)
 }
 
-// rule is an alert as Prometheus reads it.
+// rule is a Prometheus alerting rule.
 type rule struct {
 	Alert, Expr, For    string
 	Labels, Annotations map[string]string
@@ -41,8 +41,8 @@ func rules(t *testing.T) []rule {
 	return file.Groups[0].Rules
 }
 
-// requireMetrics fails if a query cannot be read, or asks for what neither nodes nor operator measure.
-// test/docs sees that the manual has exactly what they do.
+// requireMetrics fails if a query does not parse or uses a metric that is not in the manual. test/docs verifies that
+// the manual lists exactly the exported metrics.
 func requireMetrics(t *testing.T, query string) {
 	t.Helper()
 	expr, err := parser.NewParser(parser.Options{}).ParseExpr(query)
@@ -54,7 +54,7 @@ func requireMetrics(t *testing.T, query string) {
 			return nil
 		}
 		asked++
-		if !strings.HasPrefix(selector.Name, "process_") && selector.Name != "ALERTS" && selector.Name != "up" { // of the Go client and of Prometheus
+		if !strings.HasPrefix(selector.Name, "process_") && selector.Name != "ALERTS" && selector.Name != "up" { // provided by the Go client and by Prometheus
 			name := regexp.MustCompile(`_seconds_(bucket|count|sum)$`).ReplaceAllString(selector.Name, "_seconds")
 			require.Contains(t, manual, "`"+name+"`", query)
 		}

@@ -16,8 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// loaded keeps series in memory that are written as promtool has them: "load 1m", how far apart their values
-// are, then one on each line. The first value is that of 1970.
+// loaded returns an in-memory store of series written in promtool syntax: a line such as "load 1m" with the sample
+// interval, then one series per line. The first sample is at the Unix epoch.
 func loaded(t *testing.T, text string) storage.Queryable {
 	t.Helper()
 	lines := strings.Split(strings.TrimSpace(text), "\n")
@@ -68,7 +68,7 @@ func (*seriesSet) Warnings() annotations.Annotations { return nil }
 
 // sample implements chunks.Sample.
 type sample struct {
-	at    int64 // milliseconds since 1970
+	at    int64 // Unix milliseconds
 	value float64
 }
 

@@ -14,12 +14,12 @@ import (
 // applications is the group of scripts, streams, pub/sub and transactions.
 const applications = "applications"
 
-// applicationWork is a workload of that group.
+// applicationWorkload is a workload of the applications group.
 type applicationWork struct {
 	name    string
 	command typedCommand
-	heard   bool // needs subscribers
-	single  bool // not pipelined, because each command needs several log entries
+	heard   bool // the load needs pub/sub subscribers
+	single  bool // each command needs several log entries
 }
 
 var applicationWorks = []applicationWork{
@@ -43,7 +43,7 @@ func measureApplications(ctx context.Context, r *run) error {
 	return nil
 }
 
-// onApplications measures all of applicationWorks and stops the server.
+// runApplicationWorkloads measures all applicationWorkloads and stops the server.
 func (r *run) onApplications(ctx context.Context, c *contest, system string, s server, copies string) error {
 	defer s.stop()
 	for _, pipeline := range typePipelines {
@@ -73,7 +73,7 @@ const (
 	subscribers = 100
 )
 
-// heardLoad is goLoad with subscribers. A lost message is an error.
+// runLoadWithSubscribers is like runLoad, but with subscribers attached. A lost message is an error.
 func (r *run) heardLoad(ctx context.Context, s server, o bench.Options, fill bool, command ...string) (*bench.Result, error) {
 	heard := make([]atomic.Uint64, subscribers)
 	for i := range heard {

@@ -17,7 +17,7 @@ import (
 const (
 	backedUpKeys  = 300_000
 	backedUpValue = 1000
-	backupShare   = 0.3 // of the maximum
+	backupShare   = 0.3 // of the maximum throughput
 	backupTime    = 8 * time.Second
 
 	withoutBackup = "no backup"
@@ -112,7 +112,7 @@ func noteBeside(c *contest, system string, result *bench.Result) {
 	c.note(system, besideWorst, "ms", result.Writes.Latency.Max)
 }
 
-// makeBackup makes a backup and returns how long that took.
+// takeBackup takes a backup and returns it with its duration.
 func makeBackup(ctx context.Context, s *ringkvServer) (*cluster.Backup, time.Duration, error) {
 	status := s.Status(ctx)
 	node := rpc.NewClient(status.Nodes[0].Peer)

@@ -16,22 +16,22 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// bare is a minimal server with the same durability as ringkv. It reads commands from its connections, writes each
-// batch to a file, syncs it, sends it to two followers, and replies when one of them has synced it too. It has no
-// index, state or elections, so its throughput is an upper bound for the machine. It uses one thread: with a second one
-// for the file, it reached only two thirds of the throughput on two CPUs.
+// bareCommand makes this program a process of the minimal server, which has the same durability as ringkv. The server
+// reads commands from its connections, writes each batch to a file, syncs it, sends it to two followers, and replies
+// when one of them has synced it too. It has no index, state or elections, so its throughput is an upper bound for the
+// machine. It uses one thread: with a second one for the file, it reached only two thirds of the throughput on two
+// CPUs.
 //
-// This program acts as one of its processes when the arguments are bareCommand, the address, the directory and, for the
-// leader, the addresses of the followers.
+// The remaining arguments are the address, the directory and, for the leader, the addresses of the followers.
 const bareCommand = "bare"
 
-// bareServer is the set of processes. Clients connect to the first.
+// bareServer is a running minimal server. Clients connect to the leader.
 type bareServer struct {
 	processes []*process
 	address   string
 }
 
-// startBare starts that many processes and waits until they serve.
+// startBare starts one process per replica and waits until they accept connections.
 func (r *run) startBare(ctx context.Context, copies int) (*bareServer, error) {
 	dir, err := r.emptyDir("bare")
 	if err != nil {
@@ -80,7 +80,7 @@ func (s *bareServer) pids() (pids []int, err error) {
 
 func (s *bareServer) stop() {
 	for _, p := range s.processes {
-		p.kill() // there is nothing to keep
+		p.kill() // the data is disposable
 	}
 }
 
@@ -103,7 +103,7 @@ func serveBare(address, dir string, others []string) error {
 	return <-failed
 }
 
-// bareLoop is a process of bare.
+// bareLoop is the event loop of one minimal server process.
 type bareLoop struct {
 	epoll int
 	log   bareLog
@@ -140,7 +140,7 @@ func (l *bareLoop) accept(listener net.Listener) error {
 	}
 }
 
-// socketOf takes a connection away from Go's poller. Reads and writes block from then on.
+// detachSocket detaches a connection from Go's poller and returns its blocking socket.
 func socketOf(conn net.Conn) (int, error) {
 	defer conn.Close()
 	file, err := conn.(*net.TCPConn).File()
@@ -155,7 +155,7 @@ func socketOf(conn net.Conn) (int, error) {
 func (l *bareLoop) run() error {
 	events := make([]unix.EpollEvent, 256)
 	var batch []byte
-	var waiting []*bareConn // for the batch
+	var waiting []*bareConn // connections waiting for the batch to commit
 	for {
 		n, err := unix.EpollWait(l.epoll, events, -1)
 		if err != nil && !errors.Is(err, unix.EINTR) {
@@ -191,7 +191,7 @@ func (l *bareLoop) run() error {
 	}
 }
 
-// answer sends the pending replies. It does not block, because clients are waiting to read them.
+// flush sends the pending replies. It does not block, because clients are waiting to read them.
 func (c *bareConn) answer() {
 	if len(c.out) > 0 {
 		_, _ = unix.Write(c.socket, c.out) // the next read detects a closed connection
@@ -199,7 +199,7 @@ func (c *bareConn) answer() {
 	}
 }
 
-// fromLeader starts a batch from the leader. The length (4 bytes) and the content follow.
+// batchMarker starts a batch from the leader. The length (4 bytes) and the content follow.
 const fromLeader = '.'
 
 var bareValue = append(append([]byte("$"+strconv.Itoa(valueBytes)+"\r\n"), make([]byte, valueBytes)...), "\r\n"...)
@@ -256,7 +256,7 @@ func commandSize(b []byte) (size int, kept bool) {
 			size = len(b) + 1
 			return 0
 		}
-		n, _ := strconv.Atoi(string(b[size+1 : size+end-1])) // the client is ours
+		n, _ := strconv.Atoi(string(b[size+1 : size+end-1])) // input comes from the benchmark's own client
 		size += end + 1
 		return n
 	}
@@ -278,13 +278,13 @@ type bareLog struct {
 	file   *os.File
 	offset int64
 	others []net.Conn
-	number int // of the current batch
+	number int // sequence number of the current batch
 	heard  int // the latest batch that a follower has synced; guarded by mu
 	mu     sync.Mutex
-	news   *sync.Cond // of heard, on mu
+	news   *sync.Cond // signaled when ackedSeq advances; uses mu
 }
 
-// bareBytes is the size at which the file wraps around, so that no sync has to allocate blocks.
+// bareLogBytes is the size at which the file wraps around, so that no sync has to allocate blocks.
 const bareBytes = 64 << 20
 
 func (l *bareLog) open(dir string, others []string) (err error) {
@@ -308,7 +308,7 @@ func (l *bareLog) open(dir string, others []string) (err error) {
 	return l.file.Sync()
 }
 
-// hear reads a follower's acknowledgments: one byte per batch.
+// readAcks reads a follower's acknowledgments: one byte per batch.
 func (l *bareLog) hear(conn net.Conn) {
 	b := make([]byte, 1<<10)
 	for kept := 0; ; {
@@ -324,7 +324,7 @@ func (l *bareLog) hear(conn net.Conn) {
 	}
 }
 
-// keep returns when a batch is on disk locally and on one follower, if there are any.
+// commit returns when a batch is on disk locally and on one follower, if there are any.
 func (l *bareLog) keep(batch []byte) error {
 	l.number++
 	if len(l.others) > 0 {

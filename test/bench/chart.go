@@ -10,10 +10,10 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// The chart of ratios, in its own units.
+// The layout of the ratio chart, in SVG units.
 const (
 	chartWidth = 1000
-	chartLeft  = 400 // where the bars begin
+	chartLeft  = 400 // left edge of the plot
 	chartRight = 930
 	chartTop   = 70
 	rowHeight  = 40
@@ -75,7 +75,7 @@ func (r *results) ratioChart() string {
 	return d.String()
 }
 
-// The chart of growth, in its own units.
+// The layout of the growth charts, in SVG units.
 const (
 	growthWidth, growthHeight = 760, 400
 	growthLeft, growthRight   = 110, 720
@@ -84,8 +84,8 @@ const (
 
 var lineColors = []string{"#d8582f", "#2f7ed8", goodColor}
 
-// growthChart draws lines on two logarithmic scales: a straight line is a power, and
-// where it bends is the knee.
+// growthChart draws the series on log-log axes, where a power law appears as a straight line and a bend marks a scaling
+// limit.
 func growthChart(title string, lines []series) string {
 	var xs, ys []float64
 	for _, s := range lines {
@@ -118,10 +118,10 @@ func growthChart(title string, lines []series) string {
 	return d.String()
 }
 
-// logScale maps values to a place between from and to.
+// logScale maps values logarithmically to coordinates between from and to.
 type logScale struct{ low, high, from, to float64 }
 
-// scaleOf spans whole powers of base around the values.
+// newLogScale returns a scale that covers values, extended to whole powers of base.
 func scaleOf(values []float64, base, from, to float64) logScale {
 	low, high := slices.Min(values), slices.Max(values)
 	s := logScale{low: math.Pow(base, math.Floor(math.Log(low)/math.Log(base))), high: math.Pow(base, math.Ceil(math.Log(high)/math.Log(base))), from: from, to: to}

@@ -15,7 +15,7 @@ const (
 	etcdThree     = "etcd, three members"
 )
 
-// contest collects the results of several systems for the same workloads.
+// sampleSet collects the results of several systems for the same workloads.
 type contest struct {
 	group string
 	// subject is the system that is compared with the others.
@@ -28,7 +28,7 @@ func newContest(group string) *contest {
 	return &contest{group: group, subject: ringkv, began: time.Now(), values: map[string]map[string][]float64{}}
 }
 
-// note keeps one round's value, and prints it.
+// record stores and prints one round's value.
 func (c *contest) note(system, work, unit string, value float64) {
 	if c.values[system] == nil {
 		c.values[system] = map[string][]float64{}
@@ -40,7 +40,7 @@ func (c *contest) note(system, work, unit string, value float64) {
 // ringkv is the default subject.
 const ringkv = "ringkv"
 
-// add creates a row from the subject's values for a workload and the peer's values for theirWork.
+// addRow creates a row from the subject's values for a workload and the peer's values for theirWork.
 func (c *contest) add(to *results, row comparison, theirWork string) {
 	row.Group, row.Ours = cmp.Or(row.Group, c.group), c.values[c.subject][row.Work]
 	if row.Peer != "" {
@@ -51,7 +51,7 @@ func (c *contest) add(to *results, row comparison, theirWork string) {
 	}
 }
 
-// inTurn calls all parts, starting with a different one in each round.
+// runRotated calls all parts, starting with a different one in each round.
 func inTurn(round int, parts ...func() error) error {
 	for i := range parts {
 		if err := parts[(round+i)%len(parts)](); err != nil {
@@ -61,7 +61,7 @@ func inTurn(round int, parts ...func() error) error {
 	return nil
 }
 
-// rate is one throughput to measure with the Go clients.
+// workload is a throughput measurement that uses the Go load generator.
 type rate struct {
 	work        string
 	connections int

@@ -20,7 +20,7 @@ import (
 // throughput.
 const costs = "costs"
 
-// costWorks each write a fixed number of commands. A single client is the most expensive case, because nothing is
+// costWorkloads each write a fixed number of commands. A single client is the most expensive case, because nothing is
 // batched.
 var costWorks = []struct {
 	rate
@@ -129,13 +129,13 @@ func contextSwitches(pids []int) (sum int, err error) {
 		for _, name := range threads {
 			b, err := os.ReadFile(name)
 			if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH) {
-				continue // the thread has just ended
+				continue // the thread just exited
 			}
 			if err != nil {
 				return 0, err
 			}
 			for line := range strings.Lines(string(b)) {
-				if what, number, _ := strings.Cut(line, ":"); strings.HasSuffix(what, "voluntary_ctxt_switches") { // and nonvoluntary
+				if what, number, _ := strings.Cut(line, ":"); strings.HasSuffix(what, "voluntary_ctxt_switches") { // also matches nonvoluntary
 					n, err := strconv.Atoi(strings.TrimSpace(number))
 					if err != nil {
 						return 0, err
@@ -161,8 +161,8 @@ func countSystemCalls(ctx context.Context, pids []int, work func() error) (float
 		return 0, fmt.Errorf("%w: %w", errNotCounted, err)
 	}
 	err := work()
-	_ = perf.Process.Signal(syscall.SIGINT) // it prints what it has counted
-	_ = perf.Wait()                         // it ends as one that was interrupted
+	_ = perf.Process.Signal(syscall.SIGINT) // makes perf print its counts
+	_ = perf.Wait()                         // fails because of the interrupt
 	if err != nil {
 		return 0, err
 	}

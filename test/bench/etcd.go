@@ -9,8 +9,7 @@ import (
 	"strings"
 )
 
-// etcdStatus is what a member answers to /v3/maintenance/status, as JSON of gRPC's
-// gateway has it: numbers of 64 bits are strings.
+// etcdStatus is a member's response to /v3/maintenance/status. The gRPC gateway encodes 64-bit integers as strings.
 type etcdStatus struct {
 	Header struct {
 		MemberID string `json:"member_id"`
@@ -39,7 +38,7 @@ func (s *etcdServer) status(ctx context.Context, member int) (*etcdStatus, error
 	return out, json.Unmarshal(b, out)
 }
 
-// healthy returns no error if the member serves linearizable reads.
+// healthy returns nil if the member serves linearizable reads.
 func (s *etcdServer) healthy(ctx context.Context, member int) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+s.clients[member]+"/health", nil)
 	if err != nil {
@@ -56,7 +55,7 @@ func (s *etcdServer) healthy(ctx context.Context, member int) error {
 	return nil
 }
 
-// leader returns the index of the member that leads.
+// leader returns the index of the current leader.
 func (s *etcdServer) leader(ctx context.Context) (int, error) {
 	for i := range s.members {
 		status, err := s.status(ctx, i)

@@ -17,13 +17,12 @@ const (
 	faultConnections = 24
 	faultBefore      = 700 * time.Millisecond // from the start of the load to the fault
 	faultTime        = 3 * time.Second
-	stopTime         = 1200 * time.Millisecond // ends before a node that stopped is started again
+	stopTime         = 1200 * time.Millisecond // ends before the stopped node restarts
 	gracefulStops    = 9                       // a third of them with clients of the stopped node
-	memberDown       = 500 * time.Millisecond  // as long as a node of ringkv stays down
+	memberDown       = 500 * time.Millisecond  // matches the restart delay of ringkv
 )
 
-// underFault runs the load for a time on some addresses of a store and calls fault while
-// it runs.
+// underFault runs the load against addresses for d, and calls fault while it is running.
 func (r *run) underFault(ctx context.Context, s server, addresses []string, d time.Duration, fault func() error) (*bench.Result, error) {
 	o := order(addresses, faultConnections)
 	o.ReadFraction, o.Duration = 0.5, d
@@ -85,7 +84,7 @@ func measureKills(ctx context.Context, r *run) error {
 	return nil
 }
 
-// killLeader kills the member that leads and starts it again a moment later.
+// killLeader kills the leader and restarts it after memberDown.
 func (s *etcdServer) killLeader(ctx context.Context) error {
 	leader, err := s.leader(ctx)
 	if err != nil {
@@ -96,7 +95,7 @@ func (s *etcdServer) killLeader(ctx context.Context) error {
 	return s.startMember(leader)
 }
 
-// whole waits until every member serves.
+// awaitHealthy waits until every member is healthy.
 func (s *etcdServer) whole(ctx context.Context) error {
 	for i := range s.members {
 		if err := await(ctx, func(ctx context.Context) error { return s.healthy(ctx, i) }); err != nil {

@@ -9,12 +9,12 @@ import (
 
 // series is one line of a growth chart.
 type series struct {
-	Chart string  `json:"chart"` // its name; with Line, the identity
+	Chart string  `json:"chart"` // Chart and Line identify the series
 	Line  string  `json:"line"`
 	X     string  `json:"x"` // the label of the x axis
 	Unit  string  `json:"unit"`
 	At    []point `json:"at"`
-	// Commit of ringkv.
+	// Commit is the ringkv commit that was measured.
 	Commit string `json:"commit"`
 }
 
@@ -23,7 +23,7 @@ type point struct {
 	Y float64 `json:"y"`
 }
 
-// noteSeries adds a point to a line. The first point of a run replaces the line.
+// recordPoint adds a point to a line. The first point of a run replaces the line.
 func (r *run) noteSeries(chart, line, x, unit string, at point) {
 	fmt.Printf("       %-12s %-20s %12.0f %-14s %s\n", chart, line, at.X, x, quantity(at.Y, unit))
 	all := &r.results.Series
@@ -51,19 +51,19 @@ func measureGrowth(ctx context.Context, r *run) error {
 	return nil
 }
 
-// growing is the load for one point.
+// growthLoad describes the load for one point.
 type growing struct {
 	connections, pipeline, keys, valueBytes int
 }
 
-// rates writes all keys and measures SET and GET into two lines of a chart. The
-// connections are made before it counts.
+// measurePoint writes all keys and adds one point each to the SET and GET lines of a chart. The warm-up is long enough
+// to open all connections.
 func (r *run) rates(ctx context.Context, s server, chart, x string, at float64, g growing) error {
 	o := order(s.addresses(), g.connections)
 	o.Keys, o.Pipeline, o.Timeout = g.keys, g.pipeline, 30*time.Second
 	o.MinValueBytes, o.MaxValueBytes = g.valueBytes, g.valueBytes
 	all := o
-	all.Connections, all.Pipeline = 50, 1+15*min(1, 4096/g.valueBytes) // long values one by one
+	all.Connections, all.Pipeline = 50, 1+15*min(1, 4096/g.valueBytes) // do not pipeline large values
 	if err := r.write(ctx, s, all); err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func (r *run) growKeys(ctx context.Context) error {
 	return nil
 }
 
-// mostValues bounds the memory that large values take in each replica.
+// maxValueMemory bounds the memory that large values take in each replica.
 const mostValues = 256 << 20
 
 func (r *run) growValues(ctx context.Context) error {
@@ -139,7 +139,7 @@ func (r *run) growPartitions(ctx context.Context) error {
 	return nil
 }
 
-// idleOf records the CPU usage of the busiest node without load.
+// recordIdleCPU records the CPU usage of the busiest node without load.
 func (r *run) idleOf(s *ringkvServer, partitions int) error {
 	used, err := idle(s)
 	if err != nil {

@@ -22,10 +22,10 @@ const large = "large"
 // Placeholders in the commands of a largeKind, in addition to those of a typedCommand.
 const (
 	keyWord   = "KEY"
-	indexWord = "INDEX" // of any element but the last ten
-	endWord   = "END"   // nine more
-	otherWord = "OTHER" // an element that is not there
-	nearWord  = "NEAR"  // a score, near those of the elements that are added together: that fills a sorted set sooner
+	indexWord = "INDEX" // a random index, excluding the last nine
+	endWord   = "END"   // INDEX plus nine
+	otherWord = "OTHER" // an element that is not in the collection
+	nearWord  = "NEAR"  // a score close to the others of its command, which fills a sorted set faster
 )
 
 // largeWord expands a placeholder for element i of n. Elements are 16 bytes long.
@@ -56,8 +56,8 @@ func largeWord(word, key string, i, n int) string {
 type largeKind struct {
 	name string
 	add  string   // the command that adds elements
-	each []string // the words of one
-	// works are the workloads: command sequences that leave the collection's size unchanged.
+	each []string // the arguments for one element
+	// workloads are command sequences that leave the collection's size unchanged.
 	works []string
 }
 
@@ -70,7 +70,7 @@ var largeKinds = []largeKind{
 	{"sorted set", "ZADD", []string{nearWord, elementWord}, []string{"ZADD KEY SCORE ELEMENT", "ZRANK KEY ELEMENT", "ZRANGE KEY INDEX END", "ZINCRBY KEY 1 ELEMENT", "ZADD KEY SCORE OTHER; ZREM KEY OTHER"}},
 }
 
-// titleOf names a line of commands in the report.
+// workloadTitle returns the name of a workload in the report.
 func titleOf(work string) string {
 	var names []string
 	for command := range strings.SplitSeq(work, "; ") {
@@ -87,7 +87,7 @@ func titleOf(work string) string {
 	return title
 }
 
-// appendLine adds the commands of a line about element number i of a collection with n of them.
+// appendLine appends the commands in line, expanded for element i of a collection of n elements.
 func appendLine(dst []byte, line, key string, i, n int) []byte {
 	for command := range strings.SplitSeq(line, "; ") {
 		words := strings.Fields(command)
@@ -127,7 +127,7 @@ func (r *run) measureLargeKind(ctx context.Context, c *contest, k *largeKind) er
 	}
 	defer redis.stop()
 	systems := []largeSystem{{ringkv, ours}, {redisAlways, redis}}
-	var filling errgroup.Group // both at once, as nothing is measured yet
+	var filling errgroup.Group // concurrently, since nothing is measured yet
 	for _, s := range systems {
 		filling.Go(func() error {
 			if err := k.make(ctx, s, large, r.most); err != nil {
@@ -206,7 +206,7 @@ const (
 
 func millions(n int) string { return fmt.Sprintf("%g M", float64(n)/1e6) }
 
-// startRedisThatKeepsItsLog starts a server without AOF rewrites, whose forked process would distort the results.
+// startRedisWithoutRewrite starts a server without AOF rewrites, whose forked process would distort the results.
 func (r *run) startRedisThatKeepsItsLog(ctx context.Context) (*redisServer, error) {
 	s, err := r.startEmptyRedis(ctx, "always")
 	if err != nil {
@@ -224,7 +224,7 @@ func (r *run) startRedisThatKeepsItsLog(ctx context.Context) (*redisServer, erro
 	return s, nil
 }
 
-// calm waits up to a minute for a store to finish background work, such as snapshots.
+// awaitQuiescence waits up to a minute for a store to finish background work, such as snapshots.
 func calm(ctx context.Context, s server) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -242,16 +242,16 @@ func calm(ctx context.Context, s server) error {
 	}
 }
 
-// How a collection is filled.
+// Parameters for filling a collection.
 const (
-	fillers    = 2    // connections
-	inOne      = 1000 // elements a command adds
-	atOnce     = 8    // commands
+	fillers    = 2
+	inOne      = 1000
+	atOnce     = 8 // commands per round trip
 	fillNews   = 5 * time.Second
-	mostSilent = time.Minute // the timeout for a reply
+	mostSilent = time.Minute
 )
 
-// make adds n elements to a collection, and reports its progress.
+// fill adds n elements to a collection, and prints its progress.
 func (k *largeKind) make(ctx context.Context, s server, key string, n int) error {
 	var added atomic.Int64
 	news := time.NewTicker(fillNews)
@@ -299,11 +299,11 @@ func (k *largeKind) make(ctx context.Context, s server, key string, n int) error
 const (
 	askers     = 50
 	inPipeline = 16
-	pipelines  = 80 // of each connection
+	pipelines  = 80
 )
 
-// timeOf returns the process's CPU time per command, in microseconds, for random elements. Other load on the machine
-// affects CPU time less than throughput.
+// cpuPerCommand returns the process's CPU time per command, in microseconds, for random elements. Other load on the
+// machine affects CPU time less than throughput.
 func (r *run) timeOf(ctx context.Context, s server, line, key string, n int) (float64, error) {
 	commands := 1 + strings.Count(line, ";")
 	prepared := make([][]byte, askers*pipelines)
@@ -331,7 +331,7 @@ func (r *run) timeOf(ctx context.Context, s server, line, key string, n int) (fl
 	return float64((after - before).Microseconds()) / float64(answered.Load()), errors.Join(err, err2)
 }
 
-// together calls f concurrently on several connections, and returns the first error.
+// runConcurrently calls f concurrently on several connections, and returns the first error.
 func together(ctx context.Context, s server, connections int, f func(part int, conn *respclient.Conn) error) error {
 	var all errgroup.Group
 	for part := range connections {
@@ -347,7 +347,7 @@ func together(ctx context.Context, s server, connections int, f func(part int, c
 	return all.Wait()
 }
 
-// exchange sends commands and reads their answers, none of which may be an error.
+// exchange sends commands and reads their replies. It fails on an error reply or an empty result.
 func exchange(conn *respclient.Conn, commands []byte, answers int) error {
 	if err := conn.SetDeadline(time.Now().Add(mostSilent)); err != nil {
 		return err

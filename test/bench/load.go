@@ -19,7 +19,7 @@ import (
 // typedCommand may follow.
 const loadCommand = "load"
 
-// valueBytes is the length of values in all rates.
+// valueBytes is the value size in throughput measurements.
 const valueBytes = 256
 
 // The numbers of keys for redis-benchmark, and for comparisons with etcd.
@@ -31,7 +31,7 @@ const (
 // clientTimeout is how long a client waits for a reply before it switches to another server.
 const clientTimeout = time.Second
 
-// serveLoad is what this program does after loadCommand.
+// serveLoad implements loadCommand.
 func serveLoad(command typedCommand) error {
 	var dial bench.Dial // nil: GET and SET
 	if len(command) > 0 {
@@ -40,7 +40,7 @@ func serveLoad(command typedCommand) error {
 	return bench.Serve(context.Background(), os.Stdin, os.Stdout, dial)
 }
 
-// order returns the options that all loads share.
+// loadOptions returns the options that all loads share.
 func order(addresses []string, connections int) bench.Options {
 	return bench.Options{
 		Addresses: addresses, Connections: connections, Pipeline: 1, Keys: keys, Prefix: "key:", Distribution: bench.Uniform,
@@ -79,13 +79,13 @@ func (r *run) goLoad(ctx context.Context, s server, o bench.Options, fill bool, 
 	return result, json.Unmarshal(out, result)
 }
 
-// loaded is how a load ended.
+// loadResult is the outcome of a background load.
 type loaded struct {
 	result *bench.Result
 	err    error
 }
 
-// inBackground starts the load and returns a channel for its result.
+// startLoad starts the load in the background and returns a channel for its result.
 func (r *run) inBackground(ctx context.Context, s server, o bench.Options) <-chan loaded {
 	done := make(chan loaded, 1)
 	go func() {
@@ -95,11 +95,11 @@ func (r *run) inBackground(ctx context.Context, s server, o bench.Options) <-cha
 	return done
 }
 
-// fillConnections is how many clients write the keys: etcd has no pipelines, and with
-// few clients it would take minutes.
+// fillConnections is the number of clients that write the initial keys. etcd has no pipelining, so a few clients would
+// take minutes.
 const fillConnections = 200
 
-// fill writes all keys that loads of this store use.
+// fill writes the default key set.
 func (r *run) fill(ctx context.Context, s server) error {
 	return r.write(ctx, s, order(s.addresses(), fillConnections))
 }
@@ -111,7 +111,7 @@ func (r *run) write(ctx context.Context, s server, o bench.Options) error {
 	return noneFailed(r.goLoad(ctx, s, o, false))
 }
 
-// redisLoad is one use of redis-benchmark.
+// redisLoad holds the parameters of a redis-benchmark run.
 type redisLoad struct {
 	test        string // set or get
 	connections int
@@ -120,7 +120,7 @@ type redisLoad struct {
 	valueBytes  int
 }
 
-// probe is the number of commands in the calibration run.
+// calibrationCommands is the number of commands in the calibration run.
 const probe = 20_000
 
 // benchmark runs redis-benchmark for about the given time, and returns the throughput and the p99 in milliseconds.

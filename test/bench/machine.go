@@ -20,7 +20,7 @@ type machine struct {
 	Cores   int    `json:"cores"`
 	Memory  int64  `json:"memoryBytes"`
 	Kernel  string `json:"kernel"`
-	SyncP50 string `json:"fdatasyncP50"` // of a write of 4 KiB
+	SyncP50 string `json:"fdatasyncP50"` // for a 4 KiB write
 	SyncP99 string `json:"fdatasyncP99"`
 	Go      string `json:"go"`
 	Redis   string `json:"redis"`
@@ -86,7 +86,7 @@ func describeMachine(ctx context.Context, s *settings) (machine, error) {
 	return m, nil
 }
 
-// firstLine is the first line that a program prints; empty if it fails.
+// firstLine runs a program and returns the first line of its output, or "" if it fails.
 func firstLine(ctx context.Context, name string, args ...string) string {
 	out, err := exec.CommandContext(ctx, name, args...).Output()
 	if err != nil {
@@ -96,7 +96,7 @@ func firstLine(ctx context.Context, name string, args ...string) string {
 	return line
 }
 
-// field is the word of a line that begins with prefix, without it.
+// field finds the first word in line that starts with prefix, and returns it without the prefix.
 func field(line, prefix string) string {
 	for word := range strings.FieldsSeq(line) {
 		if rest, ok := strings.CutPrefix(word, prefix); ok {

@@ -94,7 +94,7 @@ type group struct {
 	measure   func(context.Context, *run) error
 }
 
-// groups are in the order in which they run.
+// groups lists all groups in execution order.
 var groups = []group{
 	{name: "rf1", measure: measureOneNode},
 	{name: "rf3", measure: measureThreeNodes},
@@ -134,7 +134,7 @@ func onRequest() (names []string) {
 	return names
 }
 
-// chosen are the groups to measure.
+// selectedGroups returns the groups to measure.
 func (s *settings) chosen() ([]group, error) {
 	var out []group
 	if s.only == "" {
@@ -159,7 +159,7 @@ func (s *settings) chosen() ([]group, error) {
 type run struct {
 	settings
 	results *results
-	begun   map[string]bool // lines of charts that have points of this run
+	begun   map[string]bool // series that have points from this run
 }
 
 func (s *settings) run(ctx context.Context) (err error) {

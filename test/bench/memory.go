@@ -9,7 +9,7 @@ import (
 // smallValue is the value size in measurements that depend on the number of keys. Keys are 16 bytes long.
 const smallValue = 64
 
-// smallKeys fills a server with that many keys, by SET or a typedCommand.
+// writeSmallKeys writes n keys, using SET or the given typedCommand.
 func (r *run) smallKeys(ctx context.Context, s server, n int, command ...string) error {
 	o := order(s.addresses(), 16)
 	o.Keys, o.Pipeline, o.Timeout = n, 64, time.Minute
@@ -18,7 +18,7 @@ func (r *run) smallKeys(ctx context.Context, s server, n int, command ...string)
 	return err
 }
 
-// settle is the time allowed for background work before memory is measured.
+// settleTime is the time allowed for background work before memory is measured.
 const settle = 5 * time.Second
 
 // bytesPerKey returns the resident memory of a single-process server, divided by the number of keys.
@@ -119,7 +119,7 @@ func measureRestart(ctx context.Context, r *run) error {
 	return nil
 }
 
-// startAgain starts a store that was stopped, on its data.
+// restart starts a stopped store with its existing data.
 func (r *run) startAgain(s server) (server, error) {
 	if ours, ok := s.(*ringkvServer); ok {
 		return ours, ours.start()
@@ -169,7 +169,7 @@ const (
 	watchIdle = 10 * time.Second
 )
 
-// idle returns the usage of each process of an idle store, in percent of a CPU.
+// idleCPU returns the usage of each process of an idle store, in percent of a CPU.
 func idle(s server) ([]float64, error) {
 	time.Sleep(calmDown)
 	pids, err := s.pids()

@@ -12,18 +12,18 @@ import (
 // The open-loop load for tail latency.
 const (
 	pauseConnections = 200
-	mostRate         = 50_000           // a second
-	ofMaximum        = 0.6              // of the store's maximum, if that is less
-	pauseTime        = 10 * time.Second // of each measurement
-	scaleTime        = 25 * time.Second // of the one in which nodes are added
-	// pauseKeys give the snapshots of ringkv something to carry. etcd is filled with
-	// fewer: it would take minutes.
+	mostRate         = 50_000           // commands per second
+	ofMaximum        = 0.6              // of the store's maximum, capped by maxRate
+	pauseTime        = 10 * time.Second // duration of each measurement
+	scaleTime        = 25 * time.Second // duration of the scale-out measurement
+	// pauseKeys is large enough to make ringkv's snapshots significant. etcd gets fewer keys, because filling it would
+	// take minutes.
 	pauseKeys = 200_000
-	// fewPartitions make each so busy that it is compacted several times.
+	// fewPartitions concentrates the load so that each partition is compacted several times.
 	fewPartitions = 4
 )
 
-// mixed returns the options of half reads, half writes.
+// mixedOptions returns options for a load of half reads and half writes.
 func mixed(s server, connections int) bench.Options {
 	o := order(s.addresses(), connections)
 	o.ReadFraction, o.Timeout = 0.5, 10*time.Second
@@ -33,7 +33,7 @@ func mixed(s server, connections int) bench.Options {
 	return o
 }
 
-// share fills the store and returns the request rate to use: a fraction of its maximum.
+// targetRate fills the store and returns the request rate to use: a fraction of its maximum.
 func (r *run) share(ctx context.Context, s server) (float64, error) {
 	o := mixed(s, pauseConnections)
 	if err := r.write(ctx, s, o); err != nil {
@@ -47,20 +47,20 @@ func (r *run) share(ctx context.Context, s server) (float64, error) {
 	return ofMaximum * result.PerSecond, nil
 }
 
-// openLoop returns the options of the open loop.
+// openLoopOptions returns options for a mixed load at a fixed rate.
 func openLoop(s server, rate float64, long time.Duration) bench.Options {
 	o := mixed(s, pauseConnections)
 	o.Rate, o.Duration, o.Warmup, o.Pipeline = rate, long, time.Second, 64
 	return o
 }
 
-// open runs the open loop.
+// runOpenLoop runs a mixed load at a fixed rate.
 func (r *run) open(ctx context.Context, s server, rate float64, long time.Duration) (*bench.Result, error) {
 	result, err := r.goLoad(ctx, s, openLoop(s, rate, long), false)
 	return result, noneFailed(result, err)
 }
 
-// noneFailed returns an error if the load had one or a command failed.
+// checkLoad returns err if it is not nil, and otherwise an error if any command failed.
 func noneFailed(result *bench.Result, err error) error {
 	if err == nil && result.Failed > 0 {
 		err = fmt.Errorf("%d commands failed: %v", result.Failed, result.ErrorSamples)
@@ -68,13 +68,13 @@ func noneFailed(result *bench.Result, err error) error {
 	return err
 }
 
-// longest returns the highest latency, measured from the scheduled send time.
+// maxLatency returns the highest latency, measured from the scheduled send time.
 func longest(r *bench.Result) float64 { return max(r.Reads.Latency.Max, r.Writes.Latency.Max) }
 
-// leastSecond returns the throughput of the worst second, in percent of the requested rate.
+// worstSecond returns the throughput of the worst second, in percent of the requested rate.
 func leastSecond(r *bench.Result) float64 {
-	least, first := 100.0, r.Options.Warmup.Seconds()+0.9      // what ends earlier is not a whole second
-	for _, s := range r.Timeline[:max(len(r.Timeline)-1, 0)] { // nor is the last one
+	least, first := 100.0, r.Options.Warmup.Seconds()+0.9      // skip the partial first second
+	for _, s := range r.Timeline[:max(len(r.Timeline)-1, 0)] { // and the partial last one
 		if s.At >= first {
 			least = min(least, 100*s.PerSecond/r.Options.Rate)
 		}
@@ -82,7 +82,7 @@ func leastSecond(r *bench.Result) float64 {
 	return least
 }
 
-// pauseWork is a row of the longest pauses.
+// pauseWorkload names a tail latency measurement.
 type pauseWork struct{ work string }
 
 var (
@@ -158,7 +158,7 @@ func (r *run) ringkvPauses(ctx context.Context, note func(string, pauseWork, *be
 		return rate, err
 	}
 	defer s.stop()
-	if _, err := r.share(ctx, s); err != nil { // fills it, and compacts it once or twice
+	if _, err := r.share(ctx, s); err != nil { // fills the store and triggers compactions
 		return rate, err
 	}
 	result, err := r.open(ctx, s, rate, pauseTime)
@@ -177,7 +177,7 @@ func (r *run) steadyAndGrowing(ctx context.Context, s *ringkvServer, rate float6
 	}
 	note(ringkv, steadyPause, result)
 	done := r.inBackground(ctx, s, openLoop(s, rate, scaleTime))
-	time.Sleep(3 * time.Second) // the warm-up, and something to compare with
+	time.Sleep(3 * time.Second) // warm-up, then a baseline
 	began := time.Now()
 	for _, name := range []string{"n4", "n5"} {
 		if err := s.AddNode(localcluster.NewNode{Name: name}); err != nil {

@@ -33,20 +33,20 @@ func startProcess(dir, name string, args ...string) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer log.Close() // the child has its own
+	defer log.Close() // the child has its own descriptor
 	p := &process{cmd: exec.Command(name, args...), done: make(chan struct{})}
 	p.cmd.Dir, p.cmd.Stdout, p.cmd.Stderr = dir, log, log
 	if err := p.cmd.Start(); err != nil {
 		return nil, err
 	}
 	go func() {
-		_ = p.cmd.Wait() // how it ended is in its log
+		_ = p.cmd.Wait() // failures appear in its log
 		close(p.done)
 	}()
 	return p, nil
 }
 
-// startSelf runs this program as one that serves an address, and waits until it does.
+// startSelf runs this program as a server and waits until address accepts connections.
 func startSelf(ctx context.Context, dir, address string, args ...string) (*process, error) {
 	own, err := os.Executable()
 	if err != nil {
@@ -65,9 +65,9 @@ func startSelf(ctx context.Context, dir, address string, args ...string) (*proce
 
 func (p *process) pid() int { return p.cmd.Process.Pid }
 
-// stop ends the program and waits for its end.
+// stop sends SIGTERM and waits for the process to exit, killing it after stopGrace.
 func (p *process) stop() {
-	_ = p.cmd.Process.Signal(syscall.SIGTERM) // it may have ended
+	_ = p.cmd.Process.Signal(syscall.SIGTERM) // it may have exited
 	select {
 	case <-p.done:
 	case <-time.After(stopGrace):
@@ -76,11 +76,11 @@ func (p *process) stop() {
 }
 
 func (p *process) kill() {
-	_ = p.cmd.Process.Kill() // it may have ended
+	_ = p.cmd.Process.Kill() // it may have exited
 	<-p.done
 }
 
-// residentBytes is the memory that a process has.
+// residentBytes returns the resident set size of a process.
 func residentBytes(pid int) (int64, error) {
 	b, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "status"))
 	if err != nil {
@@ -104,9 +104,9 @@ func cpuTime(pid int) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	// The name, in brackets, may contain anything: count from its end.
+	// The parenthesized command name may contain any character, so count fields from its end.
 	fields := bytes.Fields(b[bytes.LastIndexByte(b, ')')+1:])
-	const user, system = 11, 12 // proc(5): fields 14 and 15, of which 3 is the first here
+	const user, system = 11, 12 // fields 14 and 15 in proc(5); index 0 is field 3
 	if len(fields) <= system {
 		return 0, fmt.Errorf("process %d: unexpected /proc/PID/stat", pid)
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// oneNodeWork is a row of what redis-benchmark measures.
+// oneNodeWorkload is a workload measured with redis-benchmark.
 type oneNodeWork struct{ load redisLoad }
 
 func (w oneNodeWork) String() string {
@@ -15,7 +15,7 @@ func (w oneNodeWork) String() string {
 	return fmt.Sprintf("%s, %d connections, pipeline %d", name, w.load.connections, w.load.pipeline)
 }
 
-// oneNodeWorks: SETs come first, so that GETs find what they wrote.
+// oneNodeWorkloads lists SETs first, so that the GETs find their keys.
 var oneNodeWorks = []oneNodeWork{
 	{redisLoad{"set", 50, 1, manyKeys, valueBytes}},
 	{redisLoad{"set", 200, 1, manyKeys, valueBytes}},
@@ -25,7 +25,7 @@ var oneNodeWorks = []oneNodeWork{
 	{redisLoad{"get", 50, 16, manyKeys, valueBytes}},
 }
 
-// onOneNode measures all of oneNodeWorks and stops the server.
+// runOneNodeWorkloads measures all oneNodeWorkloads and stops the server.
 func (r *run) onOneNode(ctx context.Context, c *contest, system string, s server) error {
 	defer s.stop()
 	for _, w := range oneNodeWorks {
@@ -39,7 +39,7 @@ func (r *run) onOneNode(ctx context.Context, c *contest, system string, s server
 	return nil
 }
 
-// onFilled fills the server, measures works and stops it.
+// fillAndMeasure fills the server, measures the workloads and stops it.
 func (r *run) onFilled(ctx context.Context, c *contest, system string, s server, works ...[]rate) error {
 	defer s.stop()
 	if err := r.fill(ctx, s); err != nil {
@@ -180,7 +180,7 @@ func measureThreeNodes(ctx context.Context, r *run) error {
 	return nil
 }
 
-// besideBare measures each workload on ringkv directly before and after the minimal server, because the speed of a
+// compareWithBare measures each workload on ringkv directly before and after the minimal server, because the speed of a
 // shared machine varies by more than the two differ. Both run throughout, and one is idle.
 func (r *run) besideBare(ctx context.Context, c *contest, round int) error {
 	nodes, err := r.startRingkv(ctx, 3, 3, 0)

@@ -211,7 +211,7 @@ func rounded(v float64) float64 {
 	return short
 }
 
-// quantity prints a value with its unit.
+// formatQuantity formats a value with its unit.
 func quantity(v float64, unit string) string {
 	v = rounded(v)
 	number := strconv.FormatFloat(v, 'f', -1, 64)

@@ -26,7 +26,7 @@ type comparison struct {
 	Peer  string `json:"peer,omitempty"`
 	// PeerVersion is set if the peer is another store, as in "Redis 8.8.0".
 	PeerVersion string `json:"peerVersion,omitempty"`
-	// Ours and Theirs are a value for each round; Theirs is empty if there is no peer.
+	// Ours and Theirs hold one value per round. Theirs is empty if there is no peer.
 	Ours   []float64 `json:"ours"`
 	Theirs []float64 `json:"theirs,omitempty"`
 	// Worst selects the maximum of the rounds instead of the median.

@@ -45,7 +45,7 @@ func (r *run) startCluster(ctx context.Context, folder string, o localcluster.Op
 	return s, nil
 }
 
-// start starts the cluster in the directory, or a new one.
+// start runs the cluster in its directory, creating the cluster if necessary.
 func (s *ringkvServer) start() error {
 	c, err := localcluster.Open(s.options)
 	if err != nil {
@@ -57,7 +57,7 @@ func (s *ringkvServer) start() error {
 	return nil
 }
 
-// ready waits until the cluster has reached its desired state.
+// awaitReady waits until the cluster has reached its desired state.
 func (s *ringkvServer) ready(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
@@ -89,7 +89,7 @@ func (s *ringkvServer) addresses() (out []string) {
 	return out
 }
 
-// clusterAddresses are where clients of Redis Cluster connect.
+// clusterAddresses returns the addresses for Redis Cluster clients.
 func (s *ringkvServer) clusterAddresses() (out []string) {
 	for _, n := range s.nodes() {
 		out = append(out, n.Cluster)
@@ -97,17 +97,17 @@ func (s *ringkvServer) clusterAddresses() (out []string) {
 	return out
 }
 
-// asked says which node of ringkv a command goes to.
+// routing selects the ringkv node that receives a command.
 type asked int
 
 const (
-	anyNode     asked = iota // any node
+	anyNode     asked = iota // on the standard port
 	clusterPort              // the key's leader, on the cluster port
 	leader                   // the key's leader, on the standard port
 	wrongNode                // a follower, on the standard port
 )
 
-// direct routes a load to the selected nodes. Clients find the leaders with CLUSTER SLOTS, and remapping those
+// route directs a load to the selected nodes. Clients find the leaders with CLUSTER SLOTS, and remapping those
 // addresses sends them to another port or node.
 func (s *ringkvServer) direct(o *bench.Options, who asked) {
 	o.ClusterMode, o.Addresses, o.Reach = true, s.clusterAddresses(), map[string]string{}

@@ -16,7 +16,7 @@ const scale = "scale"
 
 const (
 	scaledNodes = 9
-	scaleRate   = 2_000 // commands a second: nine nodes on one machine must have time left to move data
+	scaleRate   = 2_000 // commands per second; leaves nine nodes on one machine time to move data
 	scalePiece  = 5 * time.Second
 	scaleLimit  = 20 * time.Minute
 )
@@ -29,7 +29,7 @@ const (
 	waitMost   = ": slowest command"
 )
 
-// afterwards is the baseline: the same nine nodes once scaling has finished.
+// afterScaling is the baseline: the same nine nodes once scaling has finished.
 const afterwards = "nine nodes, after scaling"
 
 // measureScale scales a cluster from three nodes to nine.
@@ -84,7 +84,7 @@ func (r *run) scaleOnce(ctx context.Context, c *contest, work string) error {
 	return nil
 }
 
-// fillSmall writes the keys that waits uses, and lets the nodes come to rest.
+// fillSmall writes the keys that worstLatencies uses, and waits for background work to finish.
 func (r *run) fillSmall(ctx context.Context, s *ringkvServer, work string, keys int) error {
 	fmt.Printf("  writing %s\n", work)
 	if err := r.smallKeys(ctx, s, keys); err != nil {
@@ -94,8 +94,8 @@ func (r *run) fillSmall(ctx context.Context, s *ringkvServer, work string, keys 
 	return nil
 }
 
-// waits runs reads and writes in intervals until there are enough, and returns the worst latencies. A failed command or
-// a missing key is an error.
+// worstLatencies runs intervals of reads and writes until enough returns true, and returns the worst latencies. A
+// failed command or a missing key is an error.
 func (r *run) waits(ctx context.Context, s *ringkvServer, addresses []string, keys int, enough func() bool) (map[string]float64, error) {
 	o := order(addresses, 50)
 	o.Keys, o.MinValueBytes, o.MaxValueBytes = keys, smallValue, smallValue

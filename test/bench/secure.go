@@ -54,14 +54,14 @@ func (r *run) compareClusters(ctx context.Context, c *contest, subject, baseline
 	return nil
 }
 
-// cost is the suffix for the CPU time per command, summed over all nodes. On a shared machine it is more reliable than
-// throughput.
+// cpuSuffix is the suffix for the CPU time per command, summed over all nodes. On a shared machine it is more reliable
+// than throughput.
 const (
 	cost         = ", CPU time per command"
 	microseconds = "µs"
 )
 
-// measureCost is measure, and notes the cost as well.
+// measureCost is like measure, but also records the CPU time per command.
 func (r *run) measureCost(ctx context.Context, c *contest, system string, s server, w rate) error {
 	before, err := usedBy(s)
 	if err != nil {
@@ -75,7 +75,7 @@ func (r *run) measureCost(ctx context.Context, c *contest, system string, s serv
 		return err
 	}
 	rates := c.values[system][w.work]
-	commands := rates[len(rates)-1] * (r.time + r.time/4).Seconds() // warming up counts
+	commands := rates[len(rates)-1] * (r.time + r.time/4).Seconds() // includes the warm-up
 	c.note(system, w.work+cost, microseconds, float64((after-before).Microseconds())/commands)
 	return nil
 }
@@ -109,7 +109,7 @@ func (r *run) startSecure(ctx context.Context) (*ringkvServer, error) {
 	return s, nil
 }
 
-// letIn disables authentication.
+// disableAuth removes the cluster's password.
 func (s *ringkvServer) letIn(ctx context.Context) error {
 	password, err := os.ReadFile(filepath.Join(s.options.Dir, "secure", "password"))
 	if err != nil {

@@ -15,14 +15,14 @@ import (
 
 // server is a running store.
 type server interface {
-	// addresses are where its clients connect.
+	// addresses returns the client addresses.
 	addresses() []string
 	pids() ([]int, error)
-	// stop ends it and waits for its end; its data stay.
+	// stop stops the store and waits for it to exit. Its data is kept.
 	stop()
 }
 
-// startTimeout is how long a store may take until it serves.
+// startTimeout bounds the wait for a store to become ready.
 const startTimeout = 2 * time.Minute
 
 // await calls ready until it returns no error.
@@ -42,7 +42,7 @@ func await(ctx context.Context, ready func(context.Context) error) error {
 	}
 }
 
-// answers returns no error if a Redis server has the key.
+// checkHasKey returns nil if the Redis server at address has the key.
 func answers(ctx context.Context, address, key string) error {
 	conn, err := respclient.Dial(ctx, address)
 	if err != nil {
@@ -77,8 +77,8 @@ type redisServer struct {
 	address string
 }
 
-// startRedis starts a redis-server on dir with an append-only file that is synced as
-// named: always or everysec. It may still be loading.
+// startRedis starts a redis-server in dir with the given appendfsync policy, always or everysec. It does not wait for
+// the server to load its data.
 func startRedis(program, dir, appendfsync string, more ...string) (*redisServer, error) {
 	address, err := freeAddress()
 	if err != nil {
@@ -93,7 +93,7 @@ func startRedis(program, dir, appendfsync string, more ...string) (*redisServer,
 	return &redisServer{p, address}, err
 }
 
-// startEmptyRedis waits until it serves.
+// startEmptyRedis starts a redis-server without data and waits until it is ready.
 func (r *run) startEmptyRedis(ctx context.Context, appendfsync string) (*redisServer, error) {
 	dir, err := r.emptyDir("redis")
 	if err != nil {
@@ -132,8 +132,7 @@ type etcdServer struct {
 	program string
 }
 
-// startEmptyEtcd starts three members with etcd's own defaults and waits until they
-// serve.
+// startEmptyEtcd starts three members with default settings and waits until they are healthy.
 func (r *run) startEmptyEtcd(ctx context.Context) (*etcdServer, error) {
 	dir, err := r.emptyDir("etcd")
 	if err != nil {
@@ -194,7 +193,7 @@ func (s *etcdServer) pids() (pids []int, err error) {
 func (s *etcdServer) stop() {
 	for _, m := range s.members {
 		if m != nil {
-			m.kill() // there is nothing to keep
+			m.kill() // the data is disposable
 		}
 	}
 }

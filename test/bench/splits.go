@@ -10,7 +10,7 @@ import (
 // splits is the group that splits partitions under load, without moving replicas.
 const splits = "splits"
 
-// splitInto is how many partitions a single one becomes, in four rounds.
+// splitInto is the final partition count, reached from one partition in four rounds of splits.
 const splitInto = 16
 
 // unsplit is the baseline: the same cluster before the splits.
@@ -54,12 +54,12 @@ func (r *run) splitOnce(ctx context.Context, c *contest, work string, keys int) 
 	defer cancel()
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	time.AfterFunc(time.Second, func() { // when the load has begun
+	time.AfterFunc(time.Second, func() { // once the load has started
 		if err := s.SetPartitions(splitInto); err != nil {
 			fail(err)
 		}
 	})
-	left := calmPieces // with the first snapshots of the new partitions
+	left := calmPieces // covers the first snapshots of the new partitions
 	during, err := r.waits(ctx, s, addresses, keys, func() bool {
 		if status := s.Status(ctx); partitionsOf(&status) >= splitInto {
 			left--

@@ -14,14 +14,14 @@ import (
 // address and the server's address follow.
 const throughCommand = "through"
 
-// through is a proxy in front of a server.
+// proxy is a minimal proxy in front of a server.
 type through struct {
 	server
 	process *process
 	address string
 }
 
-// startThrough puts a process in front of a server. It stops the server if it cannot.
+// startProxy starts a proxy in front of s. On error, it stops s.
 func (r *run) startThrough(ctx context.Context, s server) (*through, error) {
 	t := &through{server: s}
 	dir, err := r.emptyDir(throughCommand)
@@ -74,7 +74,7 @@ func serveThrough(address, to string) error {
 	return <-failed
 }
 
-// join connects a client to the server.
+// connectUpstream opens a server connection for client and registers both sockets with epoll.
 func join(epoll int, others *sync.Map, client net.Conn, to string) error {
 	server, err := net.Dial("tcp", to)
 	if err != nil {
@@ -99,7 +99,7 @@ func join(epoll int, others *sync.Map, client net.Conn, to string) error {
 	return nil
 }
 
-// passOn is the event loop.
+// relay is the event loop that copies data between paired sockets.
 func passOn(epoll int, others *sync.Map) error {
 	events, b := make([]unix.EpollEvent, 256), make([]byte, 64<<10)
 	for {
@@ -111,7 +111,7 @@ func passOn(epoll int, others *sync.Map) error {
 			from := int(e.Fd)
 			to, ok := others.Load(from)
 			if !ok {
-				continue // its end came in the same round
+				continue // closed earlier in this batch of events
 			}
 			n, err := unix.Read(from, b)
 			if err == nil && n > 0 {

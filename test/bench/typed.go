@@ -14,17 +14,17 @@ import (
 // collection names (14) and partner keys (17).
 const (
 	elementWord    = "ELEMENT"    // a key of the load
-	collectionWord = "COLLECTION" // the same for a hundred neighbouring ones
+	collectionWord = "COLLECTION" // shared by 100 consecutive keys
 	partnerWord    = "PARTNER"    // a second key, usually in another partition
-	newWord        = "NEW"        // a value that was not used before
-	scoreWord      = "SCORE"      // any number
-	valueWord      = "VALUE"      // what the load writes, of any length
+	newWord        = "NEW"        // a random, fresh value
+	scoreWord      = "SCORE"      // a random score
+	valueWord      = "VALUE"      // the load's value, of any length
 )
 
-// typedCommand is what a load sends instead of GET and SET.
+// typedCommand is a command template that a load sends instead of GET and SET.
 type typedCommand []string
 
-// dial is a bench.Dial.
+// dial implements bench.Dial.
 func (t typedCommand) dial(ctx context.Context, address string) (bench.Connection, error) {
 	conn, err := respclient.Dial(ctx, address)
 	if err != nil {
@@ -37,7 +37,7 @@ func (t typedCommand) dial(ctx context.Context, address string) (bench.Connectio
 	return &typedConnection{Conn: conn, command: t, confirmed: confirmed}, nil
 }
 
-// appendTo appends the command about one key of the load.
+// appendTo appends the command, expanded for one key of the load.
 func (t typedCommand) appendTo(dst, key, value []byte) []byte {
 	dst = fmt.Appendf(dst, "*%d\r\n", len(t))
 	for _, word := range t {

@@ -11,12 +11,12 @@ import (
 // types is the group of hashes, lists, sets and sorted sets.
 const types = "types"
 
-// typeWork is a command to measure with collections of a type.
+// typeWorkload is a command to measure on collections of one type.
 type typeWork struct {
-	prefix  string // of the load's keys, which have 16 bytes with it
+	prefix  string // key prefix; keys are 16 bytes including it
 	command typedCommand
-	reads   bool // finds what the works before it wrote
-	takes   bool // and takes it away
+	reads   bool // reads data written by earlier workloads
+	takes   bool // also removes that data
 }
 
 // typeWorks start with 200 collections of 100 elements each. Hashes and sorted sets keep their size, because their
@@ -36,7 +36,7 @@ var typeWorks = []typeWork{
 
 var typePipelines = []int{1, 16}
 
-// title names the work in the report.
+// title returns the name of the workload in the report.
 func (w *typeWork) title(pipeline int, copies string) string {
 	name := w.command[0]
 	if slices.Contains(w.command, "9") {
@@ -48,8 +48,8 @@ func (w *typeWork) title(pipeline int, copies string) string {
 // threeCopies is the suffix of workloads on three nodes.
 const threeCopies = ", three replicas"
 
-// inThreeShapes measures one node, three nodes with three replicas, and a redis-server in each round. measure must stop
-// the server.
+// forEachDeployment measures one node, three nodes with three replicas, and a redis-server in each round. measure must
+// stop the server.
 func (r *run) inThreeShapes(ctx context.Context, measure func(system string, s server, copies string) error) error {
 	ours := func(nodes int, copies string) func() error {
 		return func() error {
@@ -75,7 +75,7 @@ func (r *run) inThreeShapes(ctx context.Context, measure func(system string, s s
 	return nil
 }
 
-// addShapes puts what inThreeShapes has measured into the report.
+// addDeploymentRows adds the results of forEachDeployment to the report.
 func addShapes[W any, P interface {
 	*W
 	title(pipeline int, copies string) string
@@ -104,11 +104,11 @@ func measureTypes(ctx context.Context, r *run) error {
 	return r.measureSmallCollections(ctx, c)
 }
 
-// onTypes measures all of typeWorks and stops the server.
+// runTypeWorkloads measures all typeWorkloads and stops the server.
 func (r *run) onTypes(ctx context.Context, c *contest, system string, s server, copies string) error {
 	defer s.stop()
 	for _, pipeline := range typePipelines {
-		var before *bench.Result // of the last work that wrote
+		var before *bench.Result // result of the last write workload
 		for _, w := range typeWorks {
 			o := order(s.addresses(), 50)
 			// There are many workloads, so each gets half the time.
@@ -116,7 +116,7 @@ func (r *run) onTypes(ctx context.Context, c *contest, system string, s server, 
 			if w.reads {
 				o.ReadFraction = 1
 			}
-			if w.takes { // no more than was put there, and a warm-up is not counted
+			if w.takes { // remove at most what was written; a warm-up would exceed that
 				o.Count, o.Warmup = before.Operations, 0
 			}
 			result, err := r.goLoad(ctx, s, o, !w.reads, w.command...)
@@ -135,10 +135,10 @@ func (r *run) onTypes(ctx context.Context, c *contest, system string, s server, 
 	return nil
 }
 
-// smallCollection is how many elements the collections have whose memory is measured.
+// smallCollection is the number of elements per collection in the memory measurement.
 const smallCollection = 10
 
-// smallCollections are the commands that make one of each type.
+// smallCollections lists the command that creates a small collection of each type.
 var smallCollections = []struct {
 	name    string
 	command typedCommand
@@ -149,7 +149,7 @@ var smallCollections = []struct {
 	{"sorted sets of 10 elements", filled("ZADD", scoreWord, newWord)},
 }
 
-// filled is the command that makes a collection of elements, each of these words.
+// fillCommand returns a command that creates a small collection, repeating the given arguments for each element.
 func filled(name string, element ...string) typedCommand {
 	return append(typedCommand{name, elementWord}, slices.Repeat(element, smallCollection)...)
 }
@@ -176,7 +176,7 @@ func (r *run) measureSmallCollections(ctx context.Context, c *contest) error {
 	return nil
 }
 
-// memoryOf makes n collections and returns what the server has in memory for each.
+// bytesPerCollection creates n collections and returns the server's resident memory per collection.
 func (r *run) memoryOf(ctx context.Context, s server, n int, command typedCommand) (float64, error) {
 	if err := r.smallKeys(ctx, s, n, command...); err != nil {
 		return 0, err

@@ -17,13 +17,13 @@ type valkeyServer struct {
 	replicas []*redisServer
 }
 
-// confirmedCommand before a typedCommand has each one confirmed in this way.
+// If confirmedCommand precedes a typedCommand, every command is followed by confirmation, which is WAITAOF 1 1.
 const (
 	confirmedCommand = "confirmed"
 	confirmation     = "*4\r\n$7\r\nWAITAOF\r\n$1\r\n1\r\n$1\r\n1\r\n$4\r\n1000\r\n"
 )
 
-// startEmptyValkey waits until both replicas follow.
+// startEmptyValkey starts a primary and two replicas without data, and waits until replication works.
 func (r *run) startEmptyValkey(ctx context.Context) (*valkeyServer, error) {
 	dir, err := r.emptyDir("valkey")
 	if err != nil {
@@ -50,7 +50,7 @@ func (r *run) startEmptyValkey(ctx context.Context) (*valkeyServer, error) {
 	return v, nil
 }
 
-// confirms returns no error if both replicas store what is written.
+// checkReplication returns nil if a write reaches the disks of both replicas.
 func (v *valkeyServer) confirms(ctx context.Context) error {
 	conn, err := respclient.Dial(ctx, v.primary.address)
 	if err != nil {
@@ -67,7 +67,7 @@ func (v *valkeyServer) confirms(ctx context.Context) error {
 	return stored(reply, 2)
 }
 
-// stored returns no error if a reply to WAITAOF names this server and so many replicas.
+// checkWaitAOF returns nil if a WAITAOF reply confirms the local disk and at least the given number of replicas.
 func stored(reply *respclient.Reply, replicas int) error {
 	if err := reply.Err(); err != nil {
 		return err

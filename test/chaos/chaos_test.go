@@ -29,13 +29,13 @@ var (
 	prebuilt = flag.String("binaries", "", "test kvnode and kvctl in this directory, an absolute path, instead of building them")
 )
 
-// folder is where a run leaves its report, its logs and its volumes.
+// outputDir holds a run's report, logs and volumes.
 const folder = "../../build/chaos"
 
-// binaries returns the directory with the programs under test.
+// binaries returns the directory of the binaries under test.
 func binaries() string { return cmp.Or(*prebuilt, filepath.Join(folder, "bin")) }
 
-// sandboxError is why there is no sandbox.
+// sandboxError is the reason why the sandbox is unavailable, if it is.
 var sandboxError error
 
 func TestMain(m *testing.M) {
@@ -60,12 +60,12 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// prepare removes what an earlier run left and builds the programs under test.
+// prepare removes the output of an earlier run and builds the binaries under test.
 func prepare() error {
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return err
 	}
-	// Held until this process ends: runs would remove each other's volumes.
+	// The lock is held until this process exits, because concurrent runs would delete each other's volumes.
 	if _, err := (vfs.OS{}).Lock(folder + ".lock"); err != nil {
 		return err
 	}
@@ -104,8 +104,7 @@ func TestNothingGrowsForever(t *testing.T) {
 	c.finish(t, table)
 }
 
-// rounds starts the cluster and the load, and breaks what is around them until the
-// budget is spent.
+// runRounds starts the cluster and the load, and runs rounds of faults until the time budget is spent.
 func (c *chaos) rounds(t *testing.T) {
 	ctx := t.Context()
 	require.NoError(t, c.start(ctx))
@@ -129,7 +128,7 @@ func (c *chaos) rounds(t *testing.T) {
 	}
 }
 
-// goesOn tells whether another round is to come.
+// wantsAnotherRound reports whether the run should continue.
 func (c *chaos) goesOn() bool {
 	now := c.now()
 	return now < *budget || *complete && now < 2**budget && len(c.owed()) > 0
@@ -165,7 +164,7 @@ func newChaos(t *testing.T) *chaos {
 	return c
 }
 
-// finish judges the run and writes its report.
+// finish checks the results and writes the report.
 func (c *chaos) finish(t *testing.T, usage string) {
 	ctx := t.Context()
 	if len(c.problems) == 0 {

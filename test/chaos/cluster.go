@@ -17,45 +17,44 @@ import (
 	"github.com/ringkv/ringkv/test/clients"
 )
 
-// The cluster's form at the beginning. The last node comes when there are load and faults already: then all partitions are
-// split.
+// The initial shape of the cluster. The last node joins once the load is running, which causes all partitions to split.
 const (
 	nodes      = 5
 	replicas   = 3
 	partitions = 16
-	// compaction makes snapshots of what is small: each partition gets its next one
-	// after some seconds of load.
+	// compaction is the number of operations between snapshots. It is low so that each partition takes one every few
+	// seconds.
 	compaction = 300
 	// mixedPause is the mean time between two requests of a client of the mixed workload.
 	mixedPause = 25 * time.Millisecond
 )
 
-// chaos is one run.
+// chaos is the state of one run.
 type chaos struct {
 	seed     uint64
-	dir      string // everything of the run
+	dir      string // holds all files of the run
 	binaries string
 	means    *means
 	network  *network // nil without a sandbox
-	basePort int      // without a sandbox
+	basePort int      // used only without a sandbox
 	began    time.Time
 	print    func(string)
 
 	coordinator program
 	load        *clients.Load
 	mixed       *clients.Mixed
-	usage       []usage // of a soak, one for each round
-	gentle      bool    // a soak: the first machines' processes are left alone, and stay
+	usage       []usage // in a soak test, one sample per round
+	gentle      bool    // soak test: the initial nodes are never restarted or removed
 
 	mu       sync.Mutex
 	machines []*machine          // guarded by mu
-	coming   int                 // machines that are being made; guarded by mu
-	numbers  map[int]bool        // those in use; guarded by mu
-	problems []string            // promises that were broken; guarded by mu
-	counts   map[string]int      // what happened, for the report; guarded by mu
-	states   map[stateKey]string // hashes; guarded by mu
-	compared int                 // states that were seen on more than one copy; guarded by mu
-	split    int                 // partitions that came later; guarded by mu
+	coming   int                 // machines being created; guarded by mu
+	numbers  map[int]bool        // machine numbers in use; guarded by mu
+	problems []string            // invariant violations; guarded by mu
+	counts   map[string]int      // event counts for the report; guarded by mu
+	states   map[stateKey]string // state hashes; guarded by mu
+	compared int                 // state comparisons made; guarded by mu
+	split    int                 // partitions created by splits; guarded by mu
 }
 
 type stateKey struct {
@@ -70,7 +69,7 @@ func (c *chaos) logf(format string, args ...any) {
 	c.print(fmt.Sprintf("%8.2fs  %s", c.now().Seconds(), fmt.Sprintf(format, args...)))
 }
 
-// problem notes that a promise was broken.
+// problem records an invariant violation.
 func (c *chaos) problem(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	c.logf("PROBLEM %s", text)
@@ -85,14 +84,14 @@ func (c *chaos) count(what string) {
 	c.counts[what]++
 }
 
-// list returns the machines of this moment.
+// currentMachines returns a copy of the machine list.
 func (c *chaos) list() []*machine {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return append([]*machine(nil), c.machines...)
 }
 
-// addresses are those of the machines of this moment.
+// addresses returns the addresses of the current machines.
 func (c *chaos) addresses() (all []localcluster.Addresses) {
 	for _, m := range c.list() {
 		all = append(all, m.at)
@@ -100,7 +99,7 @@ func (c *chaos) addresses() (all []localcluster.Addresses) {
 	return all
 }
 
-// addMachine starts a new machine. It is not in the cluster yet.
+// addMachine starts a new machine without adding it to the cluster.
 func (c *chaos) addMachine() (*machine, error) {
 	number := c.takeNumber()
 	m, err := c.newMachine(number)
@@ -113,8 +112,7 @@ func (c *chaos) addMachine() (*machine, error) {
 	return m, nil
 }
 
-// takeNumber returns the smallest number that no machine has: one that is gone leaves
-// its cable to the next.
+// allocateNumber returns the smallest unused machine number. A new machine reuses the network link of a removed one.
 func (c *chaos) takeNumber() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -126,7 +124,7 @@ func (c *chaos) takeNumber() int {
 	return number
 }
 
-// start makes the cluster and waits until it serves.
+// start creates the cluster and waits until it is healthy.
 func (c *chaos) start(ctx context.Context) error {
 	var seeds []string
 	for range nodes - 1 {
@@ -156,12 +154,12 @@ func (c *chaos) start(ctx context.Context) error {
 	return c.awaitWhole(ctx)
 }
 
-// control reaches the coordinator.
+// control returns a client for the coordinator.
 func (c *chaos) control() (*localcluster.Client, error) {
 	return localcluster.Connect(filepath.Join(c.dir, "coordinator"))
 }
 
-// change asks the coordinator for something. It may be down: then nothing happens.
+// callCoordinator calls ask with a client for the coordinator. It returns an error if the coordinator is down.
 func (c *chaos) change(ask func(context.Context, *localcluster.Client) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
@@ -172,11 +170,11 @@ func (c *chaos) change(ask func(context.Context, *localcluster.Client) error) er
 	return ask(ctx, control)
 }
 
-// wholeLimit is how long a cluster may take to be whole once nothing fails any more:
-// copies may have to be made again, one after the other.
+// recoveryTimeout is how long the cluster may take to recover after the faults end. It allows for replicas to be
+// rebuilt one at a time.
 const wholeLimit = 3 * time.Minute
 
-// awaitWhole waits until all is as wanted; the error says what is not.
+// awaitHealthy waits until the cluster is in its desired state. On a timeout, the error says what is missing.
 func (c *chaos) awaitWhole(ctx context.Context) error {
 	since := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, wholeLimit)
@@ -194,12 +192,11 @@ func (c *chaos) awaitWhole(ctx context.Context) error {
 	}
 }
 
-// near is how many entries a replica may be behind under load and still count as
-// having caught up.
+// maxLag is the number of entries that a replica may lag under load and still count as caught up.
 const near = 50
 
-// unsettled says what keeps the cluster from being as it is wanted, or "". What was
-// known before since does not count.
+// unhealthyReason returns why the cluster is not in its desired state, or "" if it is. It ignores a coordinator status
+// observed before since.
 func (c *chaos) unsettled(ctx context.Context, since time.Time) string {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -212,7 +209,7 @@ func (c *chaos) unsettled(ctx context.Context, since time.Time) string {
 	case err != nil:
 		return "the coordinator: " + err.Error()
 	case !status.ObservedAt.After(since):
-		// One that finds nothing to do looks again when something changes.
+		// An idle coordinator refreshes its status only on a change, so trigger a pass.
 		return fmt.Sprintf("the coordinator has not looked yet (asked to: error %v)", control.Rebalance(ctx))
 	case !status.Ready():
 		return fmt.Sprintf("the coordinator: available %v, settled %v; %s", status.Available, status.Settled,
@@ -263,15 +260,15 @@ func (c *chaos) unsettled(ctx context.Context, since time.Time) string {
 	return ""
 }
 
-// partitions returns how many there are.
+// partitions returns the current number of partitions.
 func (c *chaos) partitions() uint32 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return uint32(partitions + c.split)
 }
 
-// compare asks all copies for their state, and compares those of one revision, now or
-// earlier. It returns why not all copies of a partition have one revision, or "".
+// compareReplicas fetches every replica's state hash and compares it with all hashes seen so far for the same revision.
+// It describes a partition whose replicas are at different revisions, or returns "" if there is none.
 func (c *chaos) compare(ctx context.Context) string {
 	apart := ""
 	for p := range c.partitions() {
@@ -304,7 +301,7 @@ func (c *chaos) compare(ctx context.Context) string {
 	return apart
 }
 
-// awaitEqual waits, without load, until all copies of each partition are equal.
+// awaitConvergence waits until all replicas of each partition are identical. The load must have stopped.
 func (c *chaos) awaitEqual(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -321,12 +318,12 @@ func (c *chaos) awaitEqual(ctx context.Context) error {
 	}
 }
 
-// close ends all processes.
+// close kills all processes.
 func (c *chaos) close() {
 	var all sync.WaitGroup
 	for _, m := range c.list() {
 		all.Go(func() {
-			_ = m.close(9) // nothing is of use any more
+			_ = m.close(9) // best effort: the run is over
 			m.admin.Close()
 			if m.disk != nil {
 				_ = m.disk.unmount()

@@ -1,28 +1,23 @@
-// Package chaos runs a cluster of real processes, breaks what is around them, and
-// judges what clients saw: kvnode and kvctl coordinate as users run them, with real
-// files, sockets and signals. It finds what the simulation cannot see, because it is
-// below or above it: the transport's connections, the servers, the file system of the
-// operating system, the supervisor's point of view.
+// Package chaos runs a cluster of real processes, injects faults into their environment, and checks what clients
+// observed. It runs kvnode and kvctl coordinate as users do, with real files, sockets and signals, and so covers the
+// layers that the simulation replaces: the transport's connections, the servers, the operating system's file system and
+// process supervision.
 //
 // # The sandbox
 //
-// The test runs itself again in namespaces of its own (network, mounts, processes;
-// for users other than root a user namespace as well). Every node has a network
-// namespace and a cable to one bridge. When the test ends, however it ends, the
-// kernel removes all of it: processes, mounts, interfaces. Where the kernel does not
-// allow some of this, the run says what it leaves out, and with -complete it fails.
+// The test re-executes itself in new network, mount and PID namespaces, and in a user namespace too unless it runs as
+// root. Every node has its own network namespace, linked to a common bridge. However the test exits, the kernel removes
+// all its processes, mounts and interfaces. If the kernel lacks a feature, the run reports which faults it skips, and
+// with -complete it fails.
 //
 // # Volumes
 //
-// The nodes' volumes are of three kinds: a folder; a small tmpfs, which runs full; and
-// a FUSE file system over crashfs, which loses power: everything that was not synced
-// is gone, or half of it is.
+// There are three kinds of volume: a plain directory; a small tmpfs, which can fill up; and a FUSE file system backed
+// by crashfs, which can simulate a power loss by discarding some or all unsynced writes.
 //
 // # A run
 //
-// A run is rounds of faults under load. At the end of each the faults stop, the cluster
-// must become whole, and all copies must agree. In the end every history must be
-// linearizable, and every key is read once more. The seed decides about the faults;
-// how processes are scheduled it does not, so that a seed repeats the schedule and
-// not the run.
+// A run consists of rounds of faults under load. After each round the cluster must recover and all replicas must agree.
+// At the end every key is read once more and every history must be linearizable. The seed determines the faults but not
+// how processes are scheduled, so it reproduces the fault schedule and not the exact run.
 package chaos

@@ -12,12 +12,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// fault is one thing that goes wrong, as the schedule of a round names it. What n means
-// depends on the kind.
+// fault is one entry in a round's schedule. The meaning of n depends on the kind.
 type fault struct {
-	at      time.Duration // since the round began
+	at      time.Duration // offset from the start of the round
 	kind    *kind
-	machine int // which of the machines of that moment, modulo their number
+	machine int // index into the current machines, modulo their number
 	peer    int
 	lasts   time.Duration
 	n       int
@@ -27,28 +26,26 @@ func (f fault) String() string {
 	return fmt.Sprintf("%v %s machine %d peer %d for %v n %d", f.at, f.kind.name, f.machine, f.peer, f.lasts, f.n)
 }
 
-// kind is a kind of fault: how often it comes, and what it does.
+// faultKind describes a type of fault: its relative frequency and how to inject it.
 type kind struct {
 	name   string
 	weight int
-	// inject makes it happen, returns when the time is over and it has been mended, and
-	// may call over, which waits for that. The error says that it could not be done or
-	// mended.
+	// inject injects the fault and returns after undoing it. It may call wait, which blocks for the fault's duration.
+	// It returns an error if the fault could not be injected or undone.
 	inject func(c *chaos, f fault, m *machine, over func()) error
-	// possible tells whether the machine allows it; nil means always.
+	// supported reports whether the host can inject the fault. If nil, every host can.
 	possible func(*means) bool
-	// gentle faults leave processes alone, so that a soak can tell what they leak.
+	// soakSafe faults do not restart nodes, so a soak test can detect leaks.
 	gentle bool
 }
 
-// kinds are all that may come at any time, and those that come at the beginning of a
-// round alone.
+// kinds lists the faults that may occur at any time. allKinds adds those that occur only at the start of a round.
 var (
 	kinds    = slices.Concat(processKinds, networkKinds, diskKinds, scaleKinds)
 	allKinds = slices.Concat(kinds, losingKinds)
 )
 
-// processKinds are the faults of processes.
+// processKinds are the faults that kill or pause processes.
 var processKinds = []*kind{
 	{name: "kill -9", weight: 8, inject: func(_ *chaos, _ fault, m *machine, over func()) error {
 		return m.down(syscall.SIGKILL, over)
@@ -89,25 +86,24 @@ var processKinds = []*kind{
 	}},
 }
 
-// down ends a machine's process with a signal, and starts it again when over returns.
+// restart stops the machine's process with a signal and starts it again when wait returns.
 func (m *machine) down(signal syscall.Signal, over func()) error {
 	release, err := m.hold(signal)
 	if err != nil {
-		_ = release() // it goes on, but what is wrong is told
+		_ = release() // restart it anyway, and report the first error
 		return err
 	}
 	over()
 	return release()
 }
 
-// peerOf returns another machine than m.
+// peerOf returns a machine other than m.
 func (c *chaos) peerOf(f fault, m *machine) *machine {
 	machines := slices.DeleteFunc(c.list(), func(x *machine) bool { return x == m })
 	return machines[f.peer%len(machines)]
 }
 
-// leaderOf returns the machine that leads a partition as far as it knows, or other if
-// none answers so.
+// leaderOf returns the machine that claims to lead a partition in the highest term, or other if none does.
 func (c *chaos) leaderOf(partition uint32, other *machine) *machine {
 	var leader *machine
 	var term uint64
@@ -129,8 +125,7 @@ func (c *chaos) leaderOf(partition uint32, other *machine) *machine {
 	return leader
 }
 
-// schedule makes up the faults of a round. The kinds that are owed, because they have not
-// come yet, come first, mixed with others.
+// schedule generates the faults of a round. It favors the pending kinds, which have not occurred yet in this run.
 func schedule(seed uint64, round int, length time.Duration, m *means, gentle bool, owed []*kind) []fault {
 	random := rand.New(rand.NewPCG(seed, uint64(round)))
 	owed = slices.Clone(owed)
@@ -139,7 +134,7 @@ func schedule(seed uint64, round int, length time.Duration, m *means, gentle boo
 	for at := time.Second; at < length; at += between(random, time.Second, 5*time.Second) {
 		from, debt := kinds, random.IntN(3) > 0
 		if len(faults) == 0 && !gentle && (random.IntN(3) > 0 || slices.ContainsFunc(owed, losing)) {
-			from, debt = losingKinds, true // all is whole now
+			from, debt = losingKinds, true // the cluster is healthy at the start of a round
 		}
 		choice := choose(from, m, gentle)
 		k := choice[random.IntN(len(choice))]
@@ -150,7 +145,7 @@ func schedule(seed uint64, round int, length time.Duration, m *means, gentle boo
 		f := fault{at: at, kind: k, machine: random.IntN(1 << 16), peer: random.IntN(1 << 16), n: random.IntN(1 << 20)}
 		f.lasts = between(random, 200*time.Millisecond, 5*time.Second)
 		if random.IntN(4) == 0 {
-			f.lasts += 8 * time.Second // longer than any client or server waits
+			f.lasts += 8 * time.Second // longer than any client or server timeout
 		}
 		faults = append(faults, f)
 	}
@@ -159,12 +154,12 @@ func schedule(seed uint64, round int, length time.Duration, m *means, gentle boo
 
 func losing(k *kind) bool { return slices.Contains(losingKinds, k) }
 
-// mayCome tells whether this run can have faults of a kind.
+// enabled reports whether this run can inject faults of kind k.
 func (k *kind) mayCome(m *means, gentle bool) bool {
 	return (k.possible == nil || k.possible(m)) && (k.gentle || !gentle)
 }
 
-// choose returns the kinds that may come, each as often as it weighs.
+// weightedKinds returns the enabled kinds, each repeated according to its weight.
 func choose(from []*kind, m *means, gentle bool) []*kind {
 	var choice []*kind
 	for _, k := range from {
@@ -177,7 +172,7 @@ func choose(from []*kind, m *means, gentle bool) []*kind {
 	return choice
 }
 
-// owed returns the kinds that may come and have not yet.
+// pendingKinds returns the enabled kinds that have not occurred yet.
 func (c *chaos) owed() []*kind {
 	c.mu.Lock()
 	defer c.mu.Unlock()

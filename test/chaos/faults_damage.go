@@ -13,9 +13,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 )
 
-// losingKinds take away, for good, what a node has acknowledged. No replicated system
-// survives that on several nodes at once, so there is one at a time, when all copies
-// are there; other faults go on beside it.
+// dataLossKinds permanently destroy data that a node has acknowledged. No replicated system survives that on several
+// nodes at once, so they are injected one at a time and only while all replicas are healthy. Other faults may overlap
+// with them.
 var losingKinds = []*kind{
 	{name: "damaged log", weight: 3, inject: func(c *chaos, f fault, m *machine, over func()) error {
 		return c.damage(m, f, "log", ".wal", over)
@@ -36,7 +36,7 @@ var losingKinds = []*kind{
 	}},
 }
 
-// damage spoils a file that a machine had synced, while it is down.
+// damage kills a machine's process, corrupts a synced file and restarts the process.
 func (c *chaos) damage(m *machine, f fault, folder, suffix string, over func()) error {
 	release, err := m.hold(syscall.SIGKILL)
 	if err != nil {
@@ -48,7 +48,7 @@ func (c *chaos) damage(m *machine, f fault, folder, suffix string, over func()) 
 		c.logf("%s: %s", m.name, where)
 	}
 	if err != nil {
-		_ = release() // the run is over
+		_ = release() // the run has already failed
 		return err
 	}
 	over()
@@ -61,8 +61,7 @@ func (c *chaos) damage(m *machine, f fault, folder, suffix string, over func()) 
 	return nil
 }
 
-// files returns the file system that the machine's volume is on, and where on it the
-// node keeps its data.
+// files returns the file system of the machine's volume and the node's data directory in it.
 func (m *machine) files() (fs vfs.FS, data string) {
 	if m.disk != nil {
 		return m.disk.fs(), "/data"
@@ -70,8 +69,8 @@ func (m *machine) files() (fs vfs.FS, data string) {
 	return vfs.OS{}, path.Join(m.volume, "data")
 }
 
-// spoil inverts a bit of one of the files, or clears a sector, and says which; "" if there
-// is none.
+// corruptFile flips a bit or zeroes a sector in one file of dir with the given suffix. It returns a description of the
+// damage, or "" if there is no such file.
 func (m *machine) spoil(folder, suffix string, n int) (where string, err error) {
 	m.volumeMu.Lock()
 	defer m.volumeMu.Unlock()
@@ -108,10 +107,10 @@ func (m *machine) spoil(folder, suffix string, n int) (where string, err error) 
 		rewrite(fs, name, at, 1, func(p []byte) { p[0] ^= 1 << (n & 7) })
 }
 
-// sectorBytes is what a disk writes or loses as a whole.
+// sectorBytes is the unit that a disk writes or loses atomically.
 const sectorBytes = 512
 
-// used returns where the zeros at the end of a file begin.
+// dataLength returns the length of a file without its trailing zeros.
 func used(fs vfs.FS, name string) (int64, error) {
 	f, err := fs.Open(name)
 	if err != nil {
@@ -137,7 +136,7 @@ func used(fs vfs.FS, name string) (int64, error) {
 	return 0, nil
 }
 
-// rewrite changes n bytes of a file.
+// rewrite applies change to n bytes of a file at offset at.
 func rewrite(fs vfs.FS, name string, at, n int64, change func([]byte)) error {
 	f, err := fs.OpenReadWrite(name)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 
 func powered(m *means) bool { return m.noSandbox == "" && m.noFUSE == "" }
 
-// diskKinds are the faults of volumes that take away nothing that was synced.
+// diskKinds are the disk faults that preserve all synced data.
 var diskKinds = []*kind{
 	{name: "full disk", weight: 3, possible: func(m *means) bool { return m.noSandbox == "" && m.noTmpfs == "" },
 		inject: func(c *chaos, f fault, _ *machine, over func()) error {
@@ -53,7 +53,7 @@ var diskKinds = []*kind{
 			return err
 		}
 		if !stopped {
-			return errNotNow // the node did nothing: the power went between operations
+			return errNotNow // the node was idle, so the power failed between operations
 		}
 		return nil
 	}},
@@ -73,11 +73,10 @@ var diskKinds = []*kind{
 	}},
 }
 
-// errNotNow: the fault has nothing to work on at this moment.
+// errNotApplicable means that a fault currently has no suitable target.
 var errNotNow = errors.New("not possible now")
 
-// pick returns the machine that a fault names, or the next one after it that is fit; nil
-// if none is.
+// pick returns the first machine that satisfies fit, starting at the one that f selects, or nil.
 func (c *chaos) pick(f fault, fit func(*machine) bool) *machine {
 	machines := c.list()
 	for i := range machines {
@@ -89,13 +88,12 @@ func (c *chaos) pick(f fault, fit func(*machine) bool) *machine {
 	return nil
 }
 
-// on is fit for faults of volumes of a kind.
+// hasVolumeKind returns a predicate that matches machines with the given kind of volume.
 func on(kind volumeKind) func(*machine) bool {
 	return func(m *machine) bool { return m.kind == kind }
 }
 
-// fill takes all the room that is left on the machine's volume until over returns, as
-// something else on the same disk would.
+// fill occupies all free space on the machine's volume until wait returns, as another user of the disk might.
 func (m *machine) fill(over func()) error {
 	name := filepath.Join(m.volume, "filler")
 	m.volumeMu.Lock()
@@ -112,7 +110,7 @@ func (m *machine) fill(over func()) error {
 		if err := unix.Fstatfs(int(f.Fd()), &s); err != nil {
 			return err
 		}
-		// The node may take some of it in the meantime: a little less will do then.
+		// The node may allocate space concurrently, so retry with smaller sizes.
 		for size := int64(s.Bavail) * s.Bsize; size > 0; size -= 1 << 20 {
 			if err = unix.Fallocate(int(f.Fd()), 0, 0, size); !errors.Is(err, unix.ENOSPC) {
 				return err
@@ -133,8 +131,8 @@ func (m *machine) fill(over func()) error {
 	return os.Remove(name)
 }
 
-// powerLoss ends the processes at once and takes from the volumes that can lose power
-// what was not synced: all of it, half, or nothing.
+// powerLoss kills the machines' processes at the same time and discards all, half or none of the unsynced writes on the
+// volumes that support it.
 func powerLoss(machines []*machine, f fault, over func()) error {
 	var all sync.WaitGroup
 	failures := make([]error, len(machines))
@@ -153,8 +151,7 @@ func powerLoss(machines []*machine, f fault, over func()) error {
 	return errors.Join(failures...)
 }
 
-// losePower takes what was not synced from the volume, if it can lose power. The
-// process must be held down.
+// losePower discards unsynced writes if the volume supports it. The process must be held down.
 func (m *machine) losePower(keep float64, seed uint64) error {
 	m.volumeMu.Lock()
 	defer m.volumeMu.Unlock()

@@ -4,7 +4,7 @@ package chaos
 
 func networked(m *means) bool { return m.noSandbox == "" && m.noFilter == "" }
 
-// networkKinds are the faults of the network.
+// networkKinds are the network faults.
 var networkKinds = []*kind{
 	{name: "cut", weight: 4, gentle: true, possible: networked, inject: func(c *chaos, f fault, m *machine, over func()) error {
 		peer := c.peerOf(f, m)
@@ -19,7 +19,7 @@ var networkKinds = []*kind{
 		return nil
 	}},
 	{name: "isolation of a leader", weight: 5, gentle: true, possible: networked, inject: func(c *chaos, f fault, m *machine, over func()) error {
-		// From its peers only: clients still reach it, and must not get old values.
+		// Isolate the leader from its peers only. Clients still reach it and must not get stale values.
 		m = c.leaderOf(uint32(f.n%partitions), m)
 		for _, peer := range c.list() {
 			if f.n%3 != 0 && peer != m {

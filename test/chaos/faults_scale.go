@@ -15,10 +15,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// most is how many machines a run may have at a time.
+// maxMachines is the maximum number of machines at any one time.
 const most = nodes + 2
 
-// scaleKinds change what the cluster is wanted to be.
+// scaleKinds change the desired state of the cluster.
 var scaleKinds = []*kind{
 	{name: "scale up", weight: 3, gentle: true, inject: func(c *chaos, _ fault, _ *machine, _ func()) error {
 		c.mu.Lock()
@@ -39,7 +39,7 @@ var scaleKinds = []*kind{
 	}},
 	{name: "scale down", weight: 3, gentle: true, inject: func(c *chaos, f fault, _ *machine, _ func()) error {
 		m := c.pick(f, func(m *machine) bool {
-			// A soak measures the first ones, and one disk must be able to run full.
+			// Keep the initial nodes, which a soak test measures, and the one whose disk can fill up.
 			return !m.leaving.Load() && m.kind != onTmpfs && !(c.gentle && m.number <= nodes)
 		})
 		if m == nil {
@@ -47,15 +47,14 @@ var scaleKinds = []*kind{
 		}
 		err := c.change(func(ctx context.Context, control *localcluster.Client) error { return control.RemoveNode(ctx, m.name) })
 		if err != nil {
-			c.logf("%s stays: %v", m.name, err) // there would be too few, or nobody to ask
+			c.logf("%s stays: %v", m.name, err) // too few nodes, or the coordinator is down
 			return errNotNow
 		}
 		m.leaving.Store(true)
 		return nil
 	}},
 	{name: "another replication factor", weight: 2, gentle: true, inject: func(c *chaos, f fault, _ *machine, _ func()) error {
-		// One of 3 to 5, but not that of now. Not 2: then every node that is down is one
-		// too many.
+		// Choose a different factor from 3 to 5. With 2, any node failure would lose the quorum.
 		factor := 0
 		err := c.change(func(ctx context.Context, control *localcluster.Client) error {
 			status, err := control.Status(ctx)
@@ -74,18 +73,18 @@ var scaleKinds = []*kind{
 	}},
 }
 
-// scaleUp starts a new machine and has it become part of the cluster.
+// scaleUp starts a new machine and adds it to the cluster.
 func (c *chaos) scaleUp() error {
 	m, err := c.addMachine()
 	if err != nil {
 		return err
 	}
-	// The coordinator may be down, for as long as a fault may last.
+	// Retry, because a fault may keep the coordinator down for up to a round.
 	for limit := time.Now().Add(roundLength); ; time.Sleep(200 * time.Millisecond) {
 		err = c.change(func(ctx context.Context, control *localcluster.Client) error {
 			return control.AddNode(ctx, localcluster.NewNode{Name: m.name, Address: m.at.Peer})
 		})
-		if err == nil || c.known(m) { // the answer may have been lost
+		if err == nil || c.known(m) { // the reply may have been lost
 			return nil
 		}
 		if time.Now().After(limit) {
@@ -94,10 +93,10 @@ func (c *chaos) scaleUp() error {
 	}
 }
 
-// known tells whether the coordinator has a place for a machine.
+// isMember reports whether the coordinator lists m as a node.
 func (c *chaos) known(m *machine) bool {
 	found := false
-	_ = c.change(func(ctx context.Context, control *localcluster.Client) error { // who does not answer does not know
+	_ = c.change(func(ctx context.Context, control *localcluster.Client) error { // an error counts as "no"
 		status, err := control.Status(ctx)
 		found = err == nil && status.Node(m.name) != nil
 		return err
@@ -105,7 +104,7 @@ func (c *chaos) known(m *machine) bool {
 	return found
 }
 
-// takeAway ends the machines that the coordinator has proved to be empty.
+// removeDecommissioned removes the machines that the coordinator has finished emptying.
 func (c *chaos) takeAway(status *localcluster.Status) error {
 	for _, m := range c.list() {
 		if !m.leaving.Load() || status.Node(m.name) != nil {
@@ -135,7 +134,7 @@ func without(machines []*machine, gone *machine) []*machine {
 	return rest
 }
 
-// remove ends a machine and deletes its volume.
+// remove stops a machine and deletes its volume.
 func (m *machine) remove() error {
 	err := m.close(syscall.SIGTERM)
 	m.admin.Close()

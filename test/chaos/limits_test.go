@@ -18,8 +18,8 @@ import (
 
 const mebi = 1 << 20
 
-// TestLimitsHoldUnderPressure fills clusters of unequal nodes, and holds them near their limits. It fails on a false
-// refusal, and on resident memory above a pod's limit.
+// TestLimitsHoldUnderPressure fills clusters of differently sized nodes and keeps them near their limits. It fails if a
+// request is wrongly rejected or resident memory exceeds a pod's limit.
 func TestLimitsHoldUnderPressure(t *testing.T) {
 	if *budget == 0 {
 		t.Skip("takes long: run make limits")
@@ -40,7 +40,8 @@ func TestLimitsHoldUnderPressure(t *testing.T) {
 	}
 }
 
-// pressurize goes through cycles from a refusal to steady load, with the steady load for d in all.
+// pressurize repeatedly fills the cluster until it rejects writes, frees space and applies steady load. The steady
+// phases last d in total.
 func pressurize(t *testing.T, pods []*pod, d time.Duration) {
 	c := pressure.Cluster{MemoryLimit: pods[0].memoryLimit(), Volume: pods[0].disk, Problem: t.Errorf}
 	for _, p := range pods {

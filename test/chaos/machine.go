@@ -19,25 +19,25 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// machine is a node with its place: a process, a volume, and a cable.
+// machine is a node and its environment: a process, a volume and a network link.
 type machine struct {
 	program
 	number  int
-	dir     string // the log file and the volume are in it
-	volume  string // where the volume is
+	dir     string // contains the log file and the volume
+	volume  string // path of the volume
 	kind    volumeKind
-	disk    *powerDisk // of a volume that can lose power, else nil
+	disk    *powerDisk // nil unless the volume can simulate a power loss
 	at      localcluster.Addresses
 	admin   *rpc.Client
-	leaving atomic.Bool // the coordinator was asked to empty it
-	spoilt  atomic.Bool // in this round its volume was damaged: it may refuse to start
-	failing atomic.Bool // in this round its disk was made to fail: it has to end
+	leaving atomic.Bool // the coordinator was asked to decommission it
+	spoilt  atomic.Bool // its volume was corrupted in this round, so it may fail to start
+	failing atomic.Bool // disk errors were injected in this round, so it is expected to exit
 
-	volumeMu sync.Mutex // held while the volume is changed
+	volumeMu sync.Mutex // held while the volume is modified
 	gone     bool       // it was taken away; guarded by volumeMu
 }
 
-// volumeKind is what a node's data are on.
+// volumeKind is the type of storage behind a node's volume.
 type volumeKind string
 
 const (
@@ -46,8 +46,8 @@ const (
 	onPower  volumeKind = "power"
 )
 
-// kindOf gives machines their volumes in turn: three that can lose power, so that a
-// whole partition can, one that can run full, and one as on a user's disk.
+// kindOf assigns volume kinds in rotation. Of every five machines, three can lose power, enough for all replicas of a
+// partition; one can fill up; and one uses a plain directory.
 func kindOf(number int, m *means) volumeKind {
 	switch {
 	case m.noSandbox != "":
@@ -59,12 +59,12 @@ func kindOf(number int, m *means) volumeKind {
 	return onFolder
 }
 
-// tmpfsBytes is room for a node's segments and ballast, and not for much more.
+// tmpfsBytes fits a node's log segments and ballast file with little to spare.
 const tmpfsBytes = "640m"
 
 func mountTmpfs(at string) error { return unix.Mount("tmpfs", at, "tmpfs", 0, "size="+tmpfsBytes) }
 
-// newMachine makes a machine with an empty volume and starts it.
+// newMachine creates and starts a machine with an empty volume.
 func (c *chaos) newMachine(number int) (*machine, error) {
 	m := &machine{number: number, kind: kindOf(number, c.means), dir: filepath.Join(c.dir, namespace(number))}
 	m.volume = filepath.Join(m.dir, "volume")
@@ -106,28 +106,28 @@ func (c *chaos) newMachine(number int) (*machine, error) {
 	return m, m.run()
 }
 
-// What may follow from a fault, for the report.
+// Expected consequences of faults, which the report counts.
 const (
 	gaveUpVolume = "nodes that refused a damaged volume and got an empty one"
 	endedByDisk  = "nodes that ended because their disk failed"
 )
 
-// nodeDied judges why a node ended although nobody had asked it to.
+// nodeDied handles an unexpected exit, and reports a problem unless an injected fault explains it.
 func (c *chaos) nodeDied(m *machine, how string) {
 	last, recent := lastLines(m.logFile, 3), lastLines(m.logFile, 10)
 	switch all := lastLines(m.logFile, 200); {
 	case strings.Contains(all, "panic:") || strings.Contains(all, "fatal error:"):
 		c.problem("%s panicked (%s): %s", m.name, how, all)
 	case m.failing.Load() && strings.Contains(recent, syscall.EIO.Error()):
-		// However late: it may have been stopped meanwhile, or have started on what is left.
+		// The exit may come long after the fault: the node may have been paused, or restarted on the failing disk.
 		c.logf("%s ended, as it has to (%s): %s", m.name, how, last)
 		c.count(endedByDisk)
 	case m.spoilt.Load():
-		// Its log is beyond repair, and it says so. The data are on the others: a
-		// person would give it an empty volume.
+		// The node reports that its log is beyond repair. The other replicas have the data, so replace the volume as an
+		// administrator would.
 		c.logf("%s does not start from its damaged volume (%s), and gets an empty one: %s", m.name, how, last)
 		c.count(gaveUpVolume)
-		if err := m.wipe(); err != nil && !m.failing.Load() { // it fails again, and is tried again
+		if err := m.wipe(); err != nil && !m.failing.Load() { // on a failing disk, the next exit retries
 			c.problem("%s: %v", m.name, err)
 		}
 	default:
@@ -135,7 +135,7 @@ func (c *chaos) nodeDied(m *machine, how string) {
 	}
 }
 
-// wipe gives the machine an empty volume. Its process must be down.
+// wipe empties the machine's volume. Its process must be down.
 func (m *machine) wipe() error {
 	m.volumeMu.Lock()
 	defer m.volumeMu.Unlock()
@@ -145,7 +145,7 @@ func (m *machine) wipe() error {
 	return os.RemoveAll(filepath.Join(m.volume, "data"))
 }
 
-// lastLines returns the end of a log.
+// lastLines returns the last n lines of a log file.
 func lastLines(name string, n int) string {
 	b, err := os.ReadFile(name)
 	if err != nil {

@@ -13,15 +13,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// network is one bridge with a cable to every node. Node i has the address
-// 10.77.0.i; clients and the coordinator are at hub.
+// network is a bridge with a veth link to every node. Node i has the address 10.77.0.i; clients and the coordinator use
+// bridgeAddress.
 type network struct {
 	mu     sync.Mutex
-	rules  map[string]int  // packet filters in force, by node and rule: how many want them; guarded by mu
-	shaped map[int]bool    // nodes with a slow link; guarded by mu
-	plugs  map[int]int     // how many want the cable of a node unplugged; guarded by mu
-	made   map[int]bool    // nodes with a cable; guarded by mu
-	failed func(err error) // a fault that could not be ended: the run is void
+	rules  map[string]int  // reference counts of filters, by node and rule; guarded by mu
+	shaped map[int]bool    // nodes with a throttled link; guarded by mu
+	plugs  map[int]int     // number of faults keeping each link down; guarded by mu
+	made   map[int]bool    // nodes that have a link; guarded by mu
+	failed func(err error) // called if a network change fails, which invalidates the run
 }
 
 const hub = "10.77.0.254"
@@ -39,7 +39,7 @@ func newNetwork(failed func(error)) (*network, error) {
 	)
 }
 
-// inOrder runs commands until one fails.
+// runCommands runs the command lines in order and stops at the first error.
 func inOrder(lines ...string) error {
 	for _, line := range lines {
 		words := strings.Fields(line)
@@ -50,7 +50,7 @@ func inOrder(lines ...string) error {
 	return nil
 }
 
-// plugIn gives a node its namespace and cable; again does nothing.
+// attach creates a node's network namespace and link. It is idempotent.
 func (n *network) plugIn(node int) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -69,12 +69,11 @@ func (n *network) plugIn(node int) error {
 	)
 }
 
-// inNamespace runs start on a thread in a node's network namespace: a process that it
-// starts stays there.
+// inNamespace runs start on a thread in a node's network namespace, which child processes inherit.
 func inNamespace(node int, start func() error) error {
 	failure := make(chan error)
 	go func() {
-		runtime.LockOSThread() // never unlocked: the thread ends with the goroutine
+		runtime.LockOSThread() // never unlocked, so the thread exits with the goroutine
 		failure <- func() error {
 			f, err := os.Open("/run/netns/" + namespace(node))
 			if err != nil {
@@ -90,8 +89,7 @@ func inNamespace(node int, start func() error) error {
 	return <-failure
 }
 
-// filter drops what comes in at a node and matches rule, until the returned function
-// is called.
+// filter drops a node's incoming packets that match rule until the returned function is called.
 func (n *network) filter(node int, rule ...string) (end func()) {
 	key := fmt.Sprint(node, rule)
 	n.mu.Lock()
@@ -119,16 +117,16 @@ func (n *network) note(err error) {
 	}
 }
 
-// deafen makes a node hear nothing of another.
+// dropFrom drops all packets that node receives from another node.
 func (n *network) deafen(node, to int) (end func()) { return n.filter(node, "-s", address(to)) }
 
-// lose makes a node lose a share of what it is sent.
+// dropRandomly drops the given fraction of a node's incoming packets.
 func (n *network) lose(node int, share float64) (end func()) {
 	return n.filter(node, "-i", "eth0", "-m", "statistic", "--mode", "random", "--probability", strconv.FormatFloat(share, 'f', 2, 64))
 }
 
-// slow limits what a node sends to rate; up to half a second of it waits in a queue,
-// and the rest is lost.
+// throttle limits a node's outgoing bandwidth to rate. Up to half a second of traffic is queued and the rest is
+// dropped.
 func (n *network) slow(node int, rate string) (end func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -145,7 +143,7 @@ func (n *network) slow(node int, rate string) (end func()) {
 	}
 }
 
-// unplug takes a node off the network, clients included.
+// unplug disconnects a node from all peers and clients.
 func (n *network) unplug(node int) (end func()) {
 	set := func(by int, state string) {
 		n.mu.Lock()

@@ -17,8 +17,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// pod is a node with the settings that it chooses in a container with a memory limit. No cgroup enforces the limit: the
-// test compares the peak of the resident memory with it.
+// pod is a node configured as it would be in a container with a memory limit. No cgroup enforces the limit; the test
+// compares it with the peak resident memory.
 type pod struct {
 	program
 	podSize
@@ -31,7 +31,7 @@ type podSize struct{ memory, disk int64 }
 
 func (s podSize) memoryLimit() int64 { return s.memory / 4 * 3 }
 
-// startPod starts a node in a new directory. died is told if the process ends by itself.
+// startPod starts a node in a new directory. died is called if the process exits unexpectedly.
 func startPod(binary, dir string, at localcluster.Addresses, size podSize, died func(string)) (*pod, error) {
 	p := &pod{podSize: size, at: at, volume: filepath.Join(dir, "volume")}
 	if err := os.MkdirAll(p.volume, 0o755); err != nil {
@@ -55,7 +55,7 @@ func startPod(binary, dir string, at localcluster.Addresses, size podSize, died 
 	return p, p.run()
 }
 
-// takePeak returns the most resident memory since the last call, in bytes.
+// takePeak returns the peak resident memory since the last call, in bytes.
 func (p *pod) takePeak() (int64, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -74,7 +74,7 @@ func (p *pod) takePeak() (int64, error) {
 	return peak << 10, err
 }
 
-// remove kills the node and deletes its volume. Its log stays.
+// remove kills the node and deletes its volume, but keeps its log file.
 func (p *pod) remove() error {
 	return errors.Join(p.close(syscall.SIGKILL), unix.Unmount(p.volume, unix.MNT_DETACH))
 }

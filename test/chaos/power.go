@@ -22,10 +22,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 )
 
-// powerDisk is a mounted file system that can lose power: crashfs, which knows what
-// was synced, with FUSE in front of it. The kernel caches nothing of it, so a write
-// that a process made is there when the process is killed, and gone when the power
-// fails, unless it was synced.
+// crashDisk is a FUSE mount of a crashfs, which tracks what was synced and can simulate a power loss. Kernel caching is
+// disabled, so an unsynced write survives the death of its process but not a power loss.
 type powerDisk struct {
 	at     string
 	server *fuse.Server
@@ -34,18 +32,17 @@ type powerDisk struct {
 	files *crashfs.FS // replaced by a power loss; guarded by mu
 }
 
-// mountPowerDisk mounts a new empty one at a folder.
+// mountCrashDisk mounts a new, empty crashDisk on the directory at.
 func mountPowerDisk(at string) (*powerDisk, error) {
 	d := &powerDisk{at: at, files: crashfs.New()}
 	return d, d.mount()
 }
 
 func (d *powerDisk) mount() error {
-	// Nothing is known longer than the call that asked: what changed behind the
-	// kernel's back is seen at once.
+	// Disable entry and attribute caching, so that changes made directly to the crashfs are visible immediately.
 	never := time.Duration(0)
-	// Nodes must not inherit the connection, which the library would let them. Those
-	// that wait for an answer of this process when it is killed could never end.
+	// The library would let nodes inherit the FUSE descriptor. If this process were then killed, nodes waiting for a
+	// FUSE reply could never exit.
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
 	server, err := fs.Mount(d.at, &inode{disk: d}, &fs.Options{
@@ -63,7 +60,7 @@ func (d *powerDisk) mount() error {
 	return nil
 }
 
-// unmount detaches it. No process may use it any more.
+// unmount detaches the file system. No process may still be using it.
 func (d *powerDisk) unmount() error {
 	if err := unix.Unmount(d.at, unix.MNT_DETACH); err != nil {
 		return err
@@ -78,8 +75,8 @@ func (d *powerDisk) unmount() error {
 	}
 }
 
-// losePower keeps what was synced, and of the rest each sector with the chance keep.
-// The processes that used it must have ended.
+// losePower keeps synced data, and each unsynced sector with probability keep. The processes that used the disk must
+// have exited.
 func (d *powerDisk) losePower(keep float64, seed uint64) error {
 	if err := d.unmount(); err != nil {
 		return err
@@ -96,7 +93,7 @@ func (d *powerDisk) fs() *crashfs.FS {
 	return d.files
 }
 
-// inode is a file or a folder, named by its place in the tree.
+// inode is a file or directory, identified by its path.
 type inode struct {
 	fs.Inode
 	disk *powerDisk
@@ -128,7 +125,7 @@ func (n *inode) path() string { return "/" + n.Path(nil) }
 
 func (n *inode) child(name string) string { return path.Join(n.path(), name) }
 
-// errno is how the kernel is told of an error.
+// errno converts err to an error number for the kernel.
 func errno(err error) syscall.Errno {
 	var e syscall.Errno
 	switch {
@@ -144,7 +141,7 @@ func errno(err error) syscall.Errno {
 	return syscall.EIO
 }
 
-// stat tells what there is under a name, and how big it is.
+// stat returns the type and size of the named file.
 func (n *inode) stat(name string) (folder bool, size int64, err error) {
 	files := n.disk.fs()
 	if name == "/" {
@@ -163,7 +160,7 @@ func (n *inode) stat(name string) (folder bool, size int64, err error) {
 	}
 	f, err := files.Open(name)
 	if errors.Is(err, os.ErrNotExist) {
-		return true, 0, nil // crashfs opens files only
+		return true, 0, nil // crashfs cannot open directories
 	}
 	if err != nil {
 		return false, 0, err
@@ -206,14 +203,13 @@ func (n *inode) add(ctx context.Context, folder bool) *fs.Inode {
 func (n *inode) Getattr(_ context.Context, f fs.FileHandle, out *fuse.AttrOut) syscall.Errno {
 	folder, size, err := n.stat(n.path())
 	if h, open := f.(*handle); open && errors.Is(err, os.ErrNotExist) {
-		size, err = h.Size() // an open file outlives its name
+		size, err = h.Size() // the file was unlinked while open
 	}
 	describe(&out.Attr, folder, size)
 	return errno(err)
 }
 
-// Setattr implements fs.NodeSetattrer: times and modes are not kept, and a file is cut
-// only where it is opened.
+// Setattr implements fs.NodeSetattrer. Times and modes are ignored, and truncation is supported only on open.
 func (n *inode) Setattr(ctx context.Context, f fs.FileHandle, in *fuse.SetAttrIn, out *fuse.AttrOut) syscall.Errno {
 	if _, cut := in.GetSize(); cut {
 		return syscall.ENOTSUP
@@ -295,7 +291,7 @@ func (n *inode) Write(_ context.Context, f fs.FileHandle, data []byte, off int64
 	return uint32(written), errno(err)
 }
 
-// Fsync implements fs.NodeFsyncer; f is nil for a folder.
+// Fsync implements fs.NodeFsyncer. f is nil for a directory.
 func (n *inode) Fsync(_ context.Context, f fs.FileHandle, _ uint32) syscall.Errno {
 	if h, open := f.(*handle); open {
 		return errno(h.Sync())

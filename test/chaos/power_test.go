@@ -26,8 +26,7 @@ func newPowerDisk(t *testing.T) *powerDisk {
 	return d
 }
 
-// TestAPowerLossTakesWhatWasNotSynced uses the file system of the operating system in
-// front of the disk, as a node does.
+// TestPowerLossDiscardsUnsyncedWrites accesses the disk through the operating system, as a node does.
 func TestAPowerLossTakesWhatWasNotSynced(t *testing.T) {
 	d := newPowerDisk(t)
 	dir := filepath.Join(d.at, "data", "log")

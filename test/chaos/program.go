@@ -11,29 +11,28 @@ import (
 	"time"
 )
 
-// program is a process that is kept running, unless a fault holds it down or stops it.
+// process is a supervised child process. It is kept running unless a fault holds it down or pauses it.
 type program struct {
 	name    string
-	args    []string // the binary first
-	logFile string   // gets stdout and stderr, appended
-	// launch runs start where the process belongs: it inherits the network.
+	args    []string // args[0] is the binary
+	logFile string   // stdout and stderr are appended to it
+	// launch calls start in the network namespace that the process should inherit.
 	launch func(start func() error) error
-	// died is called when the process ended and nobody had asked for it, before it is
-	// started again.
+	// onUnexpectedExit is called when the process exits on its own, before it is restarted.
 	died func(how string)
 
 	mu     sync.Mutex
-	cmd    *exec.Cmd     // nil while it does not run; guarded by mu
-	ended  chan struct{} // closed when cmd has ended; guarded by mu
-	holds  int           // faults that hold it down; guarded by mu
-	pauses int           // faults that have stopped it; guarded by mu
-	closed bool          // it is not started again; guarded by mu
+	cmd    *exec.Cmd     // nil while not running; guarded by mu
+	ended  chan struct{} // closed when cmd has exited; guarded by mu
+	holds  int           // number of faults holding it down; guarded by mu
+	pauses int           // number of faults pausing it; guarded by mu
+	closed bool          // it is never restarted; guarded by mu
 }
 
-// startDelay is how long a process that ended by itself stays down.
+// startDelay is the delay before a restart after an unexpected exit.
 const startDelay = 500 * time.Millisecond
 
-// start runs the process unless it runs or is held down. The caller holds mu.
+// start starts the process unless it is running, held down or closed. The caller must hold mu.
 func (p *program) start() error {
 	if p.cmd != nil || p.holds > 0 || p.closed {
 		return nil
@@ -65,7 +64,7 @@ func (p *program) run() error {
 	return p.start()
 }
 
-// wait starts the process again when it ended by itself.
+// wait waits for cmd to exit, and restarts the process if the exit was unexpected.
 func (p *program) wait(cmd *exec.Cmd, ended chan struct{}) {
 	err := cmd.Wait()
 	close(ended)
@@ -91,11 +90,11 @@ func (p *program) wait(cmd *exec.Cmd, ended chan struct{}) {
 	}
 }
 
-// stopLimit is how long a process may take to end after SIGTERM.
+// stopTimeout is how long a process may take to exit after SIGTERM.
 const stopLimit = time.Minute
 
-// hold ends the process with a signal and keeps it down until release is called. The
-// error says that it did not end in time, and was killed.
+// hold stops the process with a signal and keeps it down until release is called. It returns an error if the process
+// did not exit in time and had to be killed.
 func (p *program) hold(signal syscall.Signal) (release func() error, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -109,14 +108,14 @@ func (p *program) hold(signal syscall.Signal) (release func() error, err error) 
 	}, err
 }
 
-// end ends the process, if it runs. The caller holds mu.
+// terminate signals the process, if it is running, and waits for it to exit. The caller must hold mu.
 func (p *program) end(signal syscall.Signal) error {
 	cmd, ended := p.cmd, p.ended
 	if cmd == nil {
 		return nil
 	}
 	p.cmd = nil
-	_ = cmd.Process.Signal(signal) // it may have ended this moment
+	_ = cmd.Process.Signal(signal) // it may have just exited
 	if signal != syscall.SIGKILL {
 		_ = cmd.Process.Signal(syscall.SIGCONT)
 		select {
@@ -124,7 +123,7 @@ func (p *program) end(signal syscall.Signal) error {
 			return nil
 		case <-time.After(stopLimit):
 		}
-		_ = cmd.Process.Signal(syscall.SIGABRT) // a Go program tells where it hangs
+		_ = cmd.Process.Signal(syscall.SIGABRT) // makes the Go runtime dump all stacks
 		select {
 		case <-ended:
 		case <-time.After(10 * time.Second):
@@ -156,7 +155,7 @@ func (p *program) pause() (resume func()) {
 	return func() { signal(-1) }
 }
 
-// close ends the process for good.
+// close stops the process permanently.
 func (p *program) close(signal syscall.Signal) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -10,8 +10,7 @@ import (
 	"github.com/ringkv/ringkv/test/clients"
 )
 
-// report says in Markdown what happened and what was found. usage is what a soak
-// measured; "" if nothing.
+// report returns a Markdown summary of the run. usage is the resource table of a soak test, or "".
 func (c *chaos) report(judged clients.Judged, usage string) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }

@@ -11,12 +11,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// roundLength is how long faults go on before the cluster may become whole.
+// roundLength is how long faults are injected before the cluster is allowed to recover.
 const roundLength = 40 * time.Second
 
-// round injects the faults of a schedule, ends them all, and waits until the cluster is
-// whole. That of a soak measures the nodes in the end. False means that the run cannot
-// go on.
+// round injects one schedule of faults, undoes them, and waits for the cluster to recover. In a soak test it then
+// measures resource usage. It reports whether the run can continue.
 func (c *chaos) round(ctx context.Context, number int) bool {
 	c.logf("ROUND %d", number)
 	began := time.Now()
@@ -59,7 +58,7 @@ func (c *chaos) round(ctx context.Context, number int) bool {
 	return true
 }
 
-// inject makes a fault happen and ends it, at the latest at end.
+// inject injects a fault and undoes it after its duration or at end, whichever comes first.
 func (c *chaos) inject(f fault, m *machine, end time.Time) {
 	from := c.now()
 	c.logf("FAULT %s, %s, for %v", f.kind.name, m.name, f.lasts)
@@ -79,7 +78,7 @@ func (c *chaos) inject(f fault, m *machine, end time.Time) {
 	c.load.Outages.Fault(f.kind.name, from, c.now())
 }
 
-// status asks a machine's node, for no longer than a fault can wait.
+// status fetches the node's status, with a timeout short enough not to delay a fault.
 func (m *machine) status() (*cluster.NodeStatus, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()

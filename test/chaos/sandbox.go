@@ -15,16 +15,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// insideVariable is set in the environment of the process in the sandbox.
+// sandboxEnvVar is set in the environment of the sandboxed process.
 const insideVariable = "RINGKV_CHAOS_INSIDE"
 
 func inside() bool { return os.Getenv(insideVariable) != "" }
 
-// runInside runs this program again, with the same arguments, as the first process of
-// new namespaces. It returns the exit code, or an error if the kernel does not allow
-// namespaces. What runs inside cannot outlive this process.
+// runInSandbox re-executes this binary with the same arguments as the init process of new namespaces. It returns the
+// exit code, or an error if the kernel does not allow namespaces. Nothing in the sandbox can outlive this process.
 func runInside() (int, error) {
-	// The kernel ties the signal at our death to this thread.
+	// Pdeathsig fires when the parent thread exits, so keep this thread alive.
 	runtime.LockOSThread()
 	cmd := exec.Command("/proc/self/exe", os.Args[1:]...)
 	cmd.Env = append(os.Environ(), insideVariable+"=1")
@@ -50,8 +49,8 @@ func runInside() (int, error) {
 	return 0, err
 }
 
-// enterSandbox finishes what runInside began: from here on nothing that is mounted
-// can be seen outside, and /proc shows the processes inside.
+// enterSandbox completes the setup from inside the sandbox. Afterwards, mounts are invisible to the host and /proc
+// shows only the sandbox's processes.
 func enterSandbox() error {
 	if err := unix.Mount("none", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
 		return fmt.Errorf("make mounts private: %w", err)
@@ -59,23 +58,24 @@ func enterSandbox() error {
 	if err := unix.Mount("proc", "/proc", "proc", 0, ""); err != nil {
 		return fmt.Errorf("mount /proc: %w", err)
 	}
-	// ip netns keeps its names there.
+	// ip netns stores its namespaces under /run.
 	if err := unix.Mount("tmpfs", "/run", "tmpfs", 0, "mode=0755"); err != nil {
 		return fmt.Errorf("mount /run: %w", err)
 	}
 	return command("ip", "link", "set", "lo", "up")
 }
 
-// means are what the machine allows. A reason is why it does not; empty if it does.
+// capabilities describes which faults the host supports. Each field is the reason why a feature is unavailable, or ""
+// if it is available.
 type means struct {
-	noSandbox string // no namespaces: no network faults, and no mounts
-	noFilter  string // no packet filter: no cuts and no loss
-	noShaping string // no queueing discipline: no slow links
-	noTmpfs   string // no full disks
-	noFUSE    string // no power loss
+	noSandbox string // without namespaces there are no network faults or mounts
+	noFilter  string // without a packet filter there are no partitions or packet loss
+	noShaping string // without a queueing discipline there are no slow links
+	noTmpfs   string // without tmpfs there are no full disks
+	noFUSE    string // without FUSE there is no power loss
 }
 
-// missing says in words which faults are left out, and why.
+// missing describes which faults are skipped, and why.
 func (m *means) missing() []string {
 	var lines []string
 	add := func(what, why string) {
@@ -94,13 +94,13 @@ func (m *means) missing() []string {
 	return lines
 }
 
-// needed says what a complete run cannot do without: what any Linux gives to root. Some
-// kernels have no FUSE, or no queueing disciplines.
+// missingRequired returns the reasons for the missing features that -complete requires, which are those available to
+// root on any Linux. FUSE and queueing disciplines are optional because some kernels lack them.
 func (m *means) needed() []string {
 	return slices.DeleteFunc([]string{m.noSandbox, m.noFilter, m.noTmpfs}, func(why string) bool { return why == "" })
 }
 
-// findMeans tries everything once. dir is a folder to try mounts in.
+// probeCapabilities tries each feature once. dir is a scratch directory for mounts.
 func findMeans(sandbox error, dir string) *means {
 	m := &means{}
 	if sandbox != nil {
@@ -143,7 +143,7 @@ func tryMount(at string, mount func(string) error) error {
 	return os.Remove(at)
 }
 
-// command runs a program and returns what it complained about.
+// command runs a binary. If it fails, the error includes its output.
 func command(name string, args ...string) error {
 	out, err := exec.Command(name, args...).CombinedOutput()
 	if err != nil {

@@ -14,19 +14,19 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/nodemetrics"
 )
 
-// usage is what the nodes that live through the whole run take together, when the
-// cluster is whole and under load.
+// usage is the total resource usage of the nodes that last the whole run, sampled while the cluster is healthy and
+// under load.
 type usage struct {
 	at         time.Duration
-	resident   float64 // bytes of memory, as the kernel counts them
-	heap       float64 // bytes that the last garbage collection aimed at: about twice what it found alive
-	files      float64 // open file descriptors, connections among them
+	resident   float64 // resident set size in bytes
+	heap       float64 // heap goal of the last GC in bytes, about twice the live heap
+	files      float64 // open file descriptors, including sockets
 	goroutines float64
 	disk       float64 // bytes on the volumes
 }
 
-// growth is how much of something more at the end than after the warm-up is no leak:
-// a share, and an amount on top.
+// growthLimit is how much a resource may grow between the warm-up and the end without counting as a leak: a fraction
+// plus a fixed amount.
 type growth struct {
 	name   string
 	of     func(usage) float64
@@ -36,23 +36,21 @@ type growth struct {
 	suffix string
 }
 
-// growths are the criteria of a soak: what a healthy one showed (see measured in
-// soak_test.go), and about as much again. What leaks, leaks with every operation, fault or
-// move, and goes through such a bound in half an hour.
+// growthLimits are the pass criteria of a soak test: about twice the growth of a healthy run (see measured in
+// soak_test.go). A real leak grows with every operation, fault or move, and exceeds these limits within half an hour.
 var growths = []growth{
-	// Memory is still warming up in a short run, and the runtime gives it back late.
+	// Memory is still warming up in a short run, and the runtime is slow to release it.
 	{"resident memory", func(u usage) float64 { return u.resident }, 0.25, 64 << 20, 1 << 20, "MiB"},
-	// The data are as many at the end as after the warm-up, but a node has more or fewer
-	// copies after each move.
+	// The amount of data is constant after the warm-up, but each move changes the number of replicas on a node.
 	{"heap goal", func(u usage) float64 { return u.heap }, 0.25, 24 << 20, 1 << 20, "MiB"},
-	// Clients connect again after each fault, to nodes in another order.
+	// Clients reconnect after each fault, to the nodes in a different order.
 	{"open files", func(u usage) float64 { return u.files }, 0.10, 25, 1, ""},
 	{"goroutines", func(u usage) float64 { return u.goroutines }, 0.10, 40, 1, ""},
-	// Segments have 64 MiB: each node may be about to have one more, or less.
+	// Segments are 64 MiB, and each node may have one more or one fewer at any moment.
 	{"disk", func(u usage) float64 { return u.disk }, 0.10, 5 * 64 << 20, 1 << 20, "MiB"},
 }
 
-// measure adds up what the first nodes use. It is called while the cluster is whole.
+// measure sums the resource usage of the initial nodes. The cluster must be healthy.
 func (c *chaos) measure(ctx context.Context) (usage, error) {
 	u := usage{at: c.now()}
 	for _, m := range c.list() {
@@ -76,7 +74,7 @@ func (c *chaos) measure(ctx context.Context) (usage, error) {
 	return u, nil
 }
 
-// diskUsed returns how many bytes the node's files have.
+// diskUsed returns the total size of the node's files in bytes.
 func (m *machine) diskUsed() (int64, error) {
 	if m.disk != nil {
 		u, err := m.disk.fs().Usage("/")
@@ -102,8 +100,8 @@ func (m *machine) diskUsed() (int64, error) {
 	return sum, err
 }
 
-// grown compares the averages of the second fifth of the samples, after the warm-up,
-// with those of the last one, as a table in Markdown. The problems are what grew.
+// checkGrowth compares the average of the second fifth of the samples, which follows the warm-up, with that of the last
+// fifth. It returns a Markdown table and a problem for each exceeded limit.
 func grown(samples []usage) (table string, problems []string) {
 	var b strings.Builder
 	fifth := max(1, len(samples)/5)

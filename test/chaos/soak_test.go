@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// samplesOf makes up a soak of 40 rounds.
+// samplesOf returns synthetic samples for a soak test of 40 rounds.
 func samplesOf(heap func(round int) float64) []usage {
 	var samples []usage
 	for i := range 40 {
@@ -28,8 +28,7 @@ func TestALeakIsToldFromWarmingUp(t *testing.T) {
 	require.Contains(t, table, "| heap goal | 146 MiB | 242 MiB | 206 MiB |")
 }
 
-// measured is what the nodes used after each round of a healthy soak of eight minutes, on
-// two cores that had more to do.
+// measured is the usage after each round of a healthy eight-minute soak test on two busy cores.
 var measured = []usage{
 	{at: 46 * time.Second, resident: 148 << 20, heap: 81 << 20, files: 268, goroutines: 309, disk: 480 << 20},
 	{at: 88 * time.Second, resident: 188 << 20, heap: 105 << 20, files: 276, goroutines: 322, disk: 480 << 20},
@@ -45,8 +44,7 @@ var measured = []usage{
 	{at: 516 * time.Second, resident: 274 << 20, heap: 174 << 20, files: 283, goroutines: 333, disk: 480 << 20},
 }
 
-// halfAnHour is a soak of 40 rounds that begins as the measured one and goes on as its
-// second half, with a leak.
+// halfAnHour extends measured to 40 rounds by repeating its second half, and applies leak to each sample.
 func halfAnHour(leak func(u *usage, round float64)) []usage {
 	var samples []usage
 	settled := measured[len(measured)/2:]
@@ -68,7 +66,7 @@ func TestALeakIsSeenInHalfAnHour(t *testing.T) {
 	require.Empty(t, problems, "a healthy run")
 	for what, leak := range map[string]func(u *usage, round float64){
 		"resident memory": func(u *usage, round float64) { u.resident += round * nodes * 1.6 * (1 << 20) },
-		// A kilobyte of each of 3,000 operations; the collector waits for as much again.
+		// 1 KiB leaked by each of 3,000 operations; the heap goal is twice the live heap.
 		"heap goal":  func(u *usage, round float64) { u.heap += round * 3000 * 2 * (1 << 10) },
 		"open files": func(u *usage, round float64) { u.files += round * nodes },
 		"goroutines": func(u *usage, round float64) { u.goroutines += round * nodes },

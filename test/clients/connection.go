@@ -14,7 +14,7 @@ import (
 	"github.com/ringkv/ringkv/test/history"
 )
 
-// connections are those of one client: one for each address that it has used.
+// connections holds a client's connections, one per address.
 type connections struct {
 	open map[string]*respclient.Conn
 	http *http.Client
@@ -26,12 +26,12 @@ func newConnections() *connections {
 
 func (c *connections) close() {
 	for _, conn := range c.open {
-		_ = conn.Close() // it was of use until now
+		_ = conn.Close() // nothing is pending on it
 	}
 	c.http.CloseIdleConnections()
 }
 
-// dial returns the connection to an address, and opens it if there is none.
+// dial returns the connection to an address, opening it if necessary.
 func (c *connections) dial(ctx context.Context, address string) (*respclient.Conn, error) {
 	if conn := c.open[address]; conn != nil {
 		return conn, nil
@@ -46,21 +46,20 @@ func (c *connections) dial(ctx context.Context, address string) (*respclient.Con
 // drop closes the connection to an address.
 func (c *connections) drop(address string) {
 	if conn := c.open[address]; conn != nil {
-		_ = conn.Close() // nothing is expected of it
+		_ = conn.Close() // it is being discarded
 		delete(c.open, address)
 	}
 }
 
-// answers are the replies to commands that were sent in one go.
+// replyBatch holds the replies to one pipeline.
 type answers struct {
 	replies []respclient.Reply
-	// sent is false if certainly none of the commands has left.
+	// sent is false if it is certain that no command was sent.
 	sent bool
-	err  error // nil if all were answered
+	err  error // nil if every command got a reply
 }
 
-// exchange sends commands in one go and waits for the answers. A connection that
-// failed is dropped.
+// exchange sends commands as a pipeline and waits for the replies. It drops the connection on failure.
 func (c *connections) exchange(ctx context.Context, address string, commands ...[]string) answers {
 	var a answers
 	conn, err := c.dial(ctx, address)
@@ -82,12 +81,12 @@ func (c *connections) exchange(ctx context.Context, address string, commands ...
 		a.replies = append(a.replies, r)
 	}
 	if !stop() || a.err != nil {
-		c.drop(address) // what comes on it now belongs to nobody
+		c.drop(address) // late replies would be matched to the wrong commands
 	}
 	return a
 }
 
-// wire is a reply as it stands on a RESP2 connection.
+// encodeRESP returns the RESP2 encoding of a reply.
 func wire(r *respclient.Reply) string {
 	switch {
 	case r.Null:
@@ -105,9 +104,8 @@ func wire(r *respclient.Reply) string {
 	return string(r.Kind) + string(r.Text) + "\r\n"
 }
 
-// settle says what became of an operation from the answer to the command that has it
-// executed. The server promises that after any error but UNKNOWNRESULT nothing has
-// happened and nothing will.
+// recordOutcome sets o's outcome from the last reply in a, which is the reply to the command that executes o. The
+// server guarantees that after any error other than UNKNOWNRESULT the operation has not taken effect and never will.
 func settle(o *history.Operation, a answers) {
 	switch {
 	case !a.sent:
@@ -127,7 +125,7 @@ func settle(o *history.Operation, a answers) {
 	}
 }
 
-// movedTo returns the address that a client of Redis Cluster is sent to, or "".
+// movedTo returns the address in a MOVED redirect, or "".
 func movedTo(a answers) string {
 	for i := range a.replies {
 		if words := strings.Fields(string(a.replies[i].Text)); len(words) == 3 && a.replies[i].Kind == respclient.Failure && words[0] == "MOVED" {
@@ -137,7 +135,7 @@ func movedTo(a answers) string {
 	return ""
 }
 
-// get reads a key over HTTP; version is its ETag.
+// get reads a key over HTTP. version is its ETag.
 func (c *connections) get(ctx context.Context, address, key string) (value, version string, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/v1/keys/"+key, nil)
 	if err != nil {
@@ -160,8 +158,8 @@ func (c *connections) get(ctx context.Context, address, key string) (value, vers
 	return string(body), response.Header.Get("ETag"), nil
 }
 
-// putIf writes a key over HTTP if it still has the version, or if it is not there when
-// version is "", and fills in the outcome.
+// putIf writes a key over HTTP if it still has the given version, or if it is absent and version is "". It records the
+// outcome in o.
 func (c *connections) putIf(ctx context.Context, address, key, value, version string, o *history.Operation) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://"+address+"/v1/keys/"+key, strings.NewReader(value))
 	if err != nil {

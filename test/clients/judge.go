@@ -10,16 +10,16 @@ import (
 	"github.com/ringkv/ringkv/test/history"
 )
 
-// ReadBack reads every key once more, as part of the histories. Run has returned.
+// ReadBack reads every key once more and adds the reads to the histories. Run must have returned.
 func (l *Load) ReadBack(ctx context.Context) error { return l.readBack(ctx, l.groups) }
 
-// Judge checks every history, and tells what is wrong. Run has returned.
+// Check checks every history and reports violations to Cluster.Problem. Run must have returned.
 func (l *Load) Judge() Judged {
 	l.judge(l.groups)
 	return l.judged
 }
 
-// readBack reads every key of groups once more, as part of their histories.
+// readBack reads every key of groups and adds the reads to their histories.
 func (l *Load) readBack(ctx context.Context, groups []*group) error {
 	for i, g := range groups {
 		if err := l.ask(ctx, g, i, append([]string{"MGET"}, g.keys()...)); err != nil {
@@ -29,10 +29,10 @@ func (l *Load) readBack(ctx context.Context, groups []*group) error {
 	return nil
 }
 
-// searchLimit is how long the search for an order may take for one history.
+// searchTimeout limits the linearizability check of one history.
 const searchLimit = 2 * time.Minute
 
-// judge checks every history of groups, and tells what is wrong.
+// checkGroups checks the histories of groups in parallel and reports violations.
 func (l *Load) judge(groups []*group) {
 	var all sync.WaitGroup
 	work := make(chan *group)
@@ -63,8 +63,8 @@ func (l *Load) judge(groups []*group) {
 	all.Wait()
 }
 
-// Forget judges and deletes what is out of use, so that there are as many keys at the
-// end as at the beginning. The clients rest meanwhile.
+// PruneRetired checks and deletes the retired groups, so that the number of keys stays constant over a run. The clients
+// are paused meanwhile.
 func (l *Load) Forget(ctx context.Context) error {
 	defer l.rest()()
 	var out, in []*group
@@ -101,7 +101,7 @@ func (l *Load) inUse(g *group) bool {
 	return false
 }
 
-// ask has a command executed, whatever it takes, and takes note of every attempt.
+// retryCommand retries a command on successive nodes until it succeeds, and records every attempt in g's history.
 func (l *Load) ask(ctx context.Context, g *group, start int, command []string) error {
 	connections := newConnections()
 	defer connections.close()

@@ -1,6 +1,5 @@
-// Package clients is clients of all kinds, for clusters of which something breaks all the
-// time: they read, write, count, compare and set, and run transactions, take note of what
-// they were answered, and have it judged.
+// Package clients generates load for clusters under fault injection. Its clients run reads, writes, increments,
+// compare-and-set operations and transactions, record the replies, and check the histories for linearizability.
 package clients
 
 import (
@@ -19,63 +18,62 @@ import (
 
 const (
 	clientCount = 12
-	// operationsEvery is how long a client rests after an operation, on the average.
+	// meanThinkTime is the mean pause between a client's operations.
 	operationsEvery = 30 * time.Millisecond
-	// activeGroups are under load at a time. A group takes a bounded part in the run, so
-	// that its history can be judged: the search takes the longer the more outcomes in it
-	// are unknown.
+	// activeGroups is the number of groups under load at a time. A group is retired after groupOperations operations or
+	// groupUnknowns unknown outcomes. This keeps its history checkable, since every unknown outcome lengthens the
+	// search.
 	activeGroups    = 24
 	groupOperations = 250
 	groupUnknowns   = 6
 )
 
-// Cluster is what clients have to know of the cluster that they talk to.
+// Cluster describes the cluster under test.
 type Cluster struct {
 	Partitions int
-	// Addresses returns where clients may turn to at this moment.
+	// Addresses returns the current addresses of the nodes.
 	Addresses func() []localcluster.Addresses
-	// Reach returns how to get to the address that a client was sent to with MOVED; nil
-	// if that leads there itself.
+	// MapAddress translates the address in a MOVED redirect to one that the client can reach. If nil, the address is
+	// used as it is.
 	Reach func(address string) string
-	// Now is the time since the run began.
+	// Now returns the time since the start of the run.
 	Now func() time.Duration
-	// Problem is told of every promise that was broken.
+	// Problem is called for every invariant violation.
 	Problem func(format string, args ...any)
 }
 
-// Load is the clients, and what they did and saw.
+// Load is a set of clients and their recorded histories.
 type Load struct {
-	// Outages are the times without a success. The faults that may have caused them are
-	// noted there by whoever makes them.
+	// Outages tracks the periods without a successful operation. The caller records the faults that it injects there.
 	Outages Outages
 
 	cluster Cluster
 	seed    uint64
 	serial  atomic.Int64 // makes every written value unique
 
-	gate sync.RWMutex // held for writing while the clients rest
+	gate sync.RWMutex // held for writing while the clients are paused
 
 	mu      sync.Mutex
-	groups  []*group       // all that were not judged yet; guarded by mu
+	groups  []*group       // groups not yet checked; guarded by mu
 	active  []*group       // guarded by mu
 	counts  map[tally]int  // guarded by mu
-	refused map[string]int // why; guarded by mu
-	made    int            // groups, ever; guarded by mu
+	refused map[string]int // rejections by reason; guarded by mu
+	made    int            // groups created so far; guarded by mu
 
 	judged Judged // guarded by mu
 }
 
-// Judged counts what has been judged.
+// CheckStats counts the histories and operations that were checked.
 type Judged struct{ Histories, Operations int }
 
-// tally is what operations are counted by.
+// countKey is the key by which operations are counted.
 type tally struct {
 	kind    string
 	outcome history.Outcome
 }
 
-// group is keys with one hash tag. Operations on them may be atomic together, and so
-// they are judged together. It has two registers (a, b) and two counters (c, d).
+// group is a set of keys with one hash tag: two registers (a, b) and two counters (c, d). An operation may touch
+// several of them atomically, so they share one history.
 type group struct {
 	tag       string
 	partition uint32
@@ -89,7 +87,7 @@ func (g *group) key(name string) string { return "{" + g.tag + "}" + name }
 
 func (g *group) keys() []string { return []string{g.key("a"), g.key("b"), g.key("c"), g.key("d")} }
 
-// add takes note of an operation, and tells whether the group has had its part.
+// add records an operation and reports whether the group should be retired.
 func (g *group) add(o *history.Operation) (done bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -100,7 +98,7 @@ func (g *group) add(o *history.Operation) (done bool) {
 	return len(g.operations) >= groupOperations || g.unknowns >= groupUnknowns
 }
 
-// New returns clients whose choices seed decides about.
+// New returns a Load whose random choices are determined by seed.
 func New(cluster Cluster, seed uint64) *Load {
 	l := &Load{cluster: cluster, seed: seed, counts: map[tally]int{}, refused: map[string]int{}}
 	for range activeGroups {
@@ -109,7 +107,7 @@ func New(cluster Cluster, seed uint64) *Load {
 	return l
 }
 
-// newGroup makes a group; the caller holds mu.
+// newGroup creates a group. The caller must hold mu.
 func (l *Load) newGroup() *group {
 	tag := "g" + strconv.Itoa(l.made)
 	l.made++
@@ -118,7 +116,7 @@ func (l *Load) newGroup() *group {
 	return g
 }
 
-// retire puts a new group in the place of one that has had its part.
+// retire replaces g with a new group.
 func (l *Load) retire(g *group) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -135,7 +133,7 @@ func (l *Load) pick(n int) *group {
 	return l.active[n%len(l.active)]
 }
 
-// Run works until ctx ends.
+// Run generates load until ctx is done.
 func (l *Load) Run(ctx context.Context) {
 	var all sync.WaitGroup
 	for i := range clientCount {
@@ -156,14 +154,13 @@ func (l *Load) Run(ctx context.Context) {
 	all.Wait()
 }
 
-// rest makes all clients finish what they do, and wait until the returned function is
-// called.
+// pause waits for in-flight operations and blocks all clients until the returned function is called.
 func (l *Load) rest() (goOn func()) {
 	l.gate.Lock()
 	return l.gate.Unlock
 }
 
-// note counts an operation and adds it to its history.
+// record counts an operation and adds it to its group's history.
 func (l *Load) note(kind string, g *group, o *history.Operation) {
 	if len(o.Commands) > 0 && g.add(o) {
 		l.retire(g)
@@ -177,8 +174,8 @@ func (l *Load) note(kind string, g *group, o *history.Operation) {
 	}
 }
 
-// reason is the kind of a refusal: the first word of a Redis error, the status of an HTTP
-// answer, or all of what a client says itself.
+// reason classifies a rejection by the first word of a Redis error, the status of an HTTP response, or the client's own
+// message.
 func reason(reply string) string {
 	if text, fromServer := strings.CutPrefix(reply, "-"); fromServer {
 		reply, _, _ = strings.Cut(text, " ")

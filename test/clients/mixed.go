@@ -23,7 +23,7 @@ type Mixed struct {
 	cluster  Cluster
 	randoms  [mixed.Clients]*rand.Rand
 	workload mixed.Workload
-	gate     sync.RWMutex // held for writing while the clients rest
+	gate     sync.RWMutex // held for writing while the clients are paused
 }
 
 // NewMixed returns clients whose choices follow from seed. They use the cluster's plain port.
@@ -57,7 +57,7 @@ func (m *Mixed) Run(ctx context.Context) {
 	all.Wait()
 }
 
-// send carries out a request, and reports whether all of it was answered.
+// send runs a request and reports whether all of it succeeded.
 func (m *Mixed) send(connections *connections, address string, request *mixed.Request) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), mixedTimeout)
 	defer cancel()
@@ -90,8 +90,8 @@ func (m *Mixed) exchange(conn *respclient.Conn, request *mixed.Request) error {
 	return nil
 }
 
-// Check reads back the keys that were used since the last call, checks their histories, and deletes them. It reports
-// broken promises to the cluster's Problem. The clients rest meanwhile, and the cluster must be able to serve.
+// Check reads back the keys used since the last call, checks their histories, and deletes them. It reports violations
+// to Cluster.Problem. The clients are paused meanwhile, and the cluster must be available.
 func (m *Mixed) Check(ctx context.Context) error {
 	m.gate.Lock()
 	defer m.gate.Unlock()
@@ -113,7 +113,7 @@ func (m *Mixed) Check(ctx context.Context) error {
 			m.cluster.Problem("mixed workload: %v", err)
 		}
 		deadline, cancel := context.WithTimeout(ctx, mixedTimeout)
-		cleaner.exchange(deadline, address, append([]string{"DEL"}, set.Keys()...)) // if it fails, ten small keys stay
+		cleaner.exchange(deadline, address, append([]string{"DEL"}, set.Keys()...)) // a failure only leaks ten small keys
 		cancel()
 	}
 	return nil

@@ -8,10 +8,9 @@ import (
 	"time"
 )
 
-// Outages finds how long no operation of a kind succeeded on a partition while somebody
-// waited for one: from the last success, or from the first call after it, until the next
-// success. A client that waits alone, at a node that was stopped, while others succeed is
-// no outage; nor is a time in which nobody asks.
+// Outages measures the periods in which clients were waiting but no operation of a kind succeeded on a partition. An
+// outage runs from the last success, or the first call after it, to the next success. One client stuck on a paused node
+// while others succeed is not an outage, and neither is an idle period.
 type Outages struct {
 	mu      sync.Mutex
 	samples map[outageKey][]sample // guarded by mu
@@ -28,13 +27,13 @@ type sample struct {
 	ok        bool
 }
 
-// interval is when a fault of a kind was in force.
+// interval is the period during which a fault was active.
 type interval struct {
 	kind     string
 	from, to time.Duration
 }
 
-// outage is one.
+// outage is a period without a successful operation of one kind on one partition.
 type outage struct {
 	kind      string
 	partition uint32
@@ -53,14 +52,14 @@ func (o *Outages) note(kind string, partition uint32, call, ret time.Duration, o
 	o.samples[k] = append(o.samples[k], sample{call, ret, ok})
 }
 
-// Fault notes when a fault of a kind was in force.
+// RecordFault records the period during which a fault was active.
 func (o *Outages) Fault(kind string, from, to time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.faults = append(o.faults, interval{kind, from, to})
 }
 
-// Times is how often a fault of a kind was in force.
+// FaultCount returns the number of recorded faults of a kind.
 func (o *Outages) Times(kind string) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -84,13 +83,13 @@ func (o *Outages) find() []outage {
 	return found
 }
 
-// unasked is how long nobody has to ask until an outage counts as over: nobody knows
-// what came after the last failure.
+// idleGap is the time without calls after which an outage counts as over, because availability after the last failure
+// is unknown.
 const unasked = 3 * time.Second
 
 func outagesOf(k outageKey, samples []sample) []outage {
 	slices.SortFunc(samples, func(a, b sample) int { return cmp.Compare(a.ret, b.ret) })
-	// The first call among each sample and all that returned later.
+	// For each sample, the earliest call time among it and all samples that returned later.
 	asked := make([]time.Duration, len(samples))
 	for i := len(samples) - 1; i >= 0; i-- {
 		asked[i] = samples[i].call
@@ -100,7 +99,7 @@ func outagesOf(k outageKey, samples []sample) []outage {
 	}
 	var found []outage
 	const nobody = time.Duration(math.MaxInt64)
-	succeeded, waiting := time.Duration(0), nobody // the last success; the first call that has had none
+	succeeded, waiting := time.Duration(0), nobody // the last success; the first call since then
 	for i, s := range samples {
 		if waiting != nobody && asked[i] > samples[i-1].ret+unasked {
 			found = append(found, outage{k.kind, k.partition, max(succeeded, waiting), samples[i-1].ret})
@@ -118,11 +117,11 @@ func outagesOf(k outageKey, samples []sample) []outage {
 	return found
 }
 
-// aftermath is how long after its end a fault still counts as the cause of an outage.
+// faultGracePeriod is how long after its end a fault still counts as the cause of an outage.
 const aftermath = 5 * time.Second
 
-// longest returns the longest outage of each kind of operation, overall under "", and
-// among those that a kind of fault was, or had just been, in force.
+// longest returns the longest outage by fault kind and operation kind, counting outages during or shortly after the
+// fault. The fault kind "" covers all outages.
 func (o *Outages) longest() map[string]map[string]outage {
 	result := map[string]map[string]outage{"": {}}
 	for _, found := range o.find() {

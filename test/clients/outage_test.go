@@ -11,12 +11,12 @@ func TestAnOutageLastsWhileSomebodyWaitsAndNobodySucceeds(t *testing.T) {
 	const s = time.Second
 	var o Outages
 	o.note(kindRead, 1, 1*s, 2*s, true)
-	o.note(kindRead, 1, 3*s, 9*s, false) // began first, and ended last
+	o.note(kindRead, 1, 3*s, 9*s, false) // started first and returned last
 	o.note(kindRead, 1, 4*s, 5*s, false)
 	o.note(kindRead, 2, 4*s, 5*s, true) // another partition
 	o.note(kindWrite, 1, 4*s, 5*s, true)
 	o.note(kindRead, 1, 10*s, 11*s, true)
-	o.note(kindRead, 1, 40*s, 41*s, true) // nobody asked before
+	o.note(kindRead, 1, 40*s, 41*s, true) // follows an idle period
 	o.Fault("kill", 2*s, 3*s)
 	o.Fault("cut", 30*s, 39*s)
 	longest := o.longest()
@@ -50,6 +50,6 @@ func TestATimeInWhichNobodyAsksIsNoOutage(t *testing.T) {
 	o.note(kindCAS, 1, 4*s, 5*s, false)
 	o.note(kindCAS, 1, 90*s, 91*s, true)
 	require.Equal(t, outage{kindCAS, 1, 1 * s, 5 * s}, o.longest()[""][kindCAS])
-	o.note(kindCAS, 1, 6*s, 89*s, false) // now somebody does
+	o.note(kindCAS, 1, 6*s, 89*s, false) // now a client waits through the gap
 	require.Equal(t, outage{kindCAS, 1, 1 * s, 91 * s}, o.longest()[""][kindCAS])
 }

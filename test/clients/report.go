@@ -9,8 +9,8 @@ import (
 	"github.com/ringkv/ringkv/test/history"
 )
 
-// Report says in Markdown what became of the operations, and how long none succeeded
-// while the kinds of faults were in force. Run has returned.
+// Report returns a Markdown summary of the operations' outcomes and the longest outage for each kind of fault. Run must
+// have returned.
 func (l *Load) Report(faults []string) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
@@ -42,7 +42,7 @@ func (l *Load) Report(faults []string) string {
 	return b.String()
 }
 
-// String says how long it was, where, and from when on.
+// String returns the outage's duration, partition and start time.
 func (o outage) String() string {
 	return fmt.Sprintf("%.1f s: partition %d, from %.1f s on", o.length().Seconds(), o.partition, o.from.Seconds())
 }

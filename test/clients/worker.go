@@ -27,12 +27,12 @@ const (
 	kindTxn   = "txn"
 )
 
-// patience is how long a client waits for an answer. The server's own deadline is 5 s.
+// timeout returns a random client timeout. The server's own deadline is 5 s.
 func (w *worker) patience() time.Duration {
 	return 500*time.Millisecond + time.Duration(w.random.Int64N(int64(6500*time.Millisecond)))
 }
 
-// next does one operation and takes note of it.
+// next runs one operation and records it.
 func (w *worker) next() {
 	nodes := w.load.cluster.Addresses()
 	to := nodes[w.random.IntN(len(nodes))]
@@ -59,8 +59,7 @@ func (w *worker) next() {
 	w.load.note(kind, g, o)
 }
 
-// address is where this client talks to a node: the plain port or that of cluster
-// clients.
+// address returns the node address that this client uses: the plain port or the Redis Cluster port.
 func (w *worker) address(to localcluster.Addresses) string {
 	if w.number%2 == 0 {
 		return to.RESP
@@ -68,7 +67,7 @@ func (w *worker) address(to localcluster.Addresses) string {
 	return to.Cluster
 }
 
-// value makes a value that was never written before. Some are long.
+// value returns a unique value, which is sometimes long.
 func (w *worker) value() string {
 	v := "v" + strconv.FormatInt(w.load.serial.Add(1), 10)
 	if w.random.IntN(8) == 0 {
@@ -79,8 +78,7 @@ func (w *worker) value() string {
 
 func (w *worker) register(g *group) string { return g.key([]string{"a", "b"}[w.random.IntN(2)]) }
 
-// execute sends commands, follows MOVED, and settles the operation from the last
-// answer.
+// execute sends commands, follows MOVED redirects, and sets o's outcome from the last reply.
 func (w *worker) execute(ctx context.Context, to localcluster.Addresses, o *history.Operation, commands ...[]string) {
 	at := w.address(to)
 	for hops := 0; ; hops++ {
@@ -94,7 +92,7 @@ func (w *worker) execute(ctx context.Context, to localcluster.Addresses, o *hist
 	}
 }
 
-// movedTo returns where a client of Redis Cluster has to turn to, or "".
+// movedTo returns the reachable address of a MOVED redirect, or "".
 func (w *worker) movedTo(a answers) string {
 	address := movedTo(a)
 	if address == "" || w.load.cluster.Reach == nil {
@@ -126,8 +124,8 @@ func (w *worker) write(ctx context.Context, to localcluster.Addresses, g *group,
 	w.execute(ctx, to, o, command)
 }
 
-// compareAndSet changes a register if it still is as this client saw it, in one of the
-// three ways that there are.
+// compareAndSet updates a register if it is unchanged since this client read it, using SET IFEQ, WATCH or a conditional
+// HTTP request.
 func (w *worker) compareAndSet(ctx context.Context, to localcluster.Addresses, g *group, o *history.Operation) {
 	key, value := w.register(g), w.value()
 	switch w.random.IntN(3) {
@@ -155,12 +153,12 @@ func (w *worker) setIfEqual(ctx context.Context, to localcluster.Addresses, key,
 	w.execute(ctx, to, o, o.Commands[0])
 }
 
-// watchAndSet stays at one address: WATCH belongs to the connection.
+// watchAndSet sends WATCH and the transaction to one address, because WATCH is per connection.
 func (w *worker) watchAndSet(ctx context.Context, to localcluster.Addresses, key, value string, o *history.Operation) {
 	at := w.address(to)
 	a := w.connections.exchange(ctx, at, []string{"WATCH", key}, []string{"GET", key})
 	if next := w.movedTo(a); next != "" {
-		w.connections.drop(at) // it may watch the key already
+		w.connections.drop(at) // the connection may already watch the key
 		at = next
 		a = w.connections.exchange(ctx, at, []string{"WATCH", key}, []string{"GET", key})
 	}
@@ -168,14 +166,14 @@ func (w *worker) watchAndSet(ctx context.Context, to localcluster.Addresses, key
 	settle(&read, a)
 	if read.Outcome != history.Answered || a.replies[0].Err() != nil {
 		o.Outcome, o.Reply = history.Refused, "nothing to compare with"
-		w.connections.drop(at) // whatever it watches
+		w.connections.drop(at) // discards any WATCH
 		return
 	}
 	o.GuardKey, o.Guard = key, history.Value(read.Reply)
 	w.exec(ctx, at, o, []string{"SET", key, value})
 }
 
-// exec has commands executed as one.
+// exec runs commands in a MULTI transaction.
 func (w *worker) exec(ctx context.Context, at string, o *history.Operation, commands ...[]string) {
 	o.Commands = commands
 	all := append([][]string{{"MULTI"}}, commands...)
@@ -189,7 +187,7 @@ func (w *worker) exec(ctx context.Context, at string, o *history.Operation, comm
 	}
 	last := &a.replies[len(a.replies)-1]
 	if last.Null {
-		// A changed key ends a transaction, and so may a change of the leader.
+		// EXEC aborts if a watched key changed, and may also abort after a leader change.
 		o.Outcome, o.Reply = history.Refused, "the watched key has changed"
 		return
 	}
@@ -210,8 +208,7 @@ func (w *worker) putIfVersion(ctx context.Context, to localcluster.Addresses, ke
 	w.connections.putIf(ctx, to.HTTP, key, value, version, o)
 }
 
-// transact moves an amount from one counter to the other, marks a register, and reads
-// the other one.
+// transact moves an amount from one counter to the other, writes one register and reads the other.
 func (w *worker) transact(ctx context.Context, to localcluster.Addresses, g *group, o *history.Operation) {
 	n := 1 + w.random.IntN(1<<30)
 	w.exec(ctx, w.address(to), o,

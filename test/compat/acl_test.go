@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A user that one node was told of is known to all at once, whichever way a client sends the
-// password, and is gone from all at once.
+// Creating or deleting a user on one node takes effect on all nodes immediately, regardless of how the client sends its
+// password.
 func TestClientsLogInOnEveryNode(t *testing.T) {
 	const name, password = "compat", "p@ss:word/1 %"
 	ctx := t.Context()
@@ -39,7 +39,7 @@ func TestClientsLogInOnEveryNode(t *testing.T) {
 	}
 	clients = append(clients, redis.NewClusterClient(&redis.ClusterOptions{Addrs: clustered.addresses(), Username: name, Password: password}))
 	for _, c := range clients {
-		for _, key := range []string{"a", "b", "c", "d"} { // on several nodes
+		for _, key := range []string{"a", "b", "c", "d"} { // spread over several nodes
 			require.NoError(t, c.Set(ctx, prefix+key, "v", 0).Err())
 			require.ErrorContains(t, c.Get(ctx, "other"+key).Err(), "NOPERM")
 		}

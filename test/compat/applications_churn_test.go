@@ -9,7 +9,7 @@ import (
 
 var killLeaders = flag.Bool("kill-leaders", false, "have the applications work while leaders are killed")
 
-// The node that the applications talk to stays: what a library does when its connection breaks is its own affair.
+// The node that the applications connect to is not killed, because reconnecting is the library's responsibility.
 func TestApplicationsLoseNothingWhenLeadersDie(t *testing.T) {
 	if nodes == nil || !*killLeaders {
 		t.Skip("runs with -args -kill-leaders, for a minute")

@@ -19,7 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// routine is an application in this process.
+// goApplication is an application that runs in the test process.
 type routine struct {
 	do  func(name string) error
 	end func()
@@ -28,7 +28,7 @@ type routine struct {
 func (r routine) round(name string) error { return r.do(name) }
 func (r routine) close()                  { r.end() }
 
-// onClient makes an application on go-redis.
+// goRedisApplication returns an application that uses a go-redis client.
 func onClient(t *testing.T, url string, do func(c *redis.Client, name string) error) running {
 	o, err := redis.ParseURL(url)
 	require.NoError(t, err)
@@ -36,7 +36,7 @@ func onClient(t *testing.T, url string, do func(c *redis.Client, name string) er
 	return routine{func(name string) error { return do(c, name) }, func() { _ = c.Close() }}
 }
 
-// again repeats an attempt as a user would, until it succeeds.
+// retry repeats attempt until it succeeds or times out, as a real application would.
 func again(attempt func() error) error {
 	for end := time.Now().Add(budget / 2); ; time.Sleep(20 * time.Millisecond) {
 		if err := attempt(); err == nil || time.Now().After(end) {
@@ -114,7 +114,7 @@ func openRedisRate(t *testing.T, url string) running {
 				return err
 			}
 		}
-		// An attempt without an answer may have been counted.
+		// Fewer may be allowed, because an attempt whose reply was lost may have been counted.
 		if allowed > 5 {
 			return fmt.Errorf("%d of 5 were allowed", allowed)
 		}
@@ -137,9 +137,9 @@ func openRedsync(t *testing.T, url string) running {
 				if n := inside.Add(1); n != 1 {
 					errs[i] = fmt.Errorf("%d have the lock", n)
 				}
-				time.Sleep(time.Millisecond) // what the lock is for
+				time.Sleep(time.Millisecond) // the critical section
 				inside.Add(-1)
-				_, _ = lock.Unlock() // without an answer it is released, or expires
+				_, _ = lock.Unlock() // on error the lock was released or will expire
 			})
 		}
 		visitors.Wait()

@@ -11,24 +11,24 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// application is a program on a library that was made for Redis, which knows nothing but an address.
+// application is a program built on an unmodified Redis library and configured only with an address.
 type application struct {
 	name string
-	// database: 1 for queues, which should have a whole one, and 0 for all else.
+	// database is 1 for job queues, which should use a single-partition database, and 0 otherwise.
 	database int
-	// open starts it. The address is that of a database: redis://HOST:PORT/1.
+	// open starts the application. The URL includes the database, as in redis://HOST:PORT/1.
 	open func(t *testing.T, url string) running
 }
 
-// running is an application at work. In a round of its work it does what its users expect: every job that it
-// accepted runs, a lock lets in one at a time, a session is found again. What fails on the way it tries again, as
-// they would. Each round has a new name.
+// runningApplication is a started application. Each round has a unique name and checks the library's guarantees: every
+// accepted job runs, a lock has one holder at a time, a session can be read back. Failed operations are retried, as a
+// real application would.
 type running interface {
 	round(name string) error
 	close()
 }
 
-// applications are all under test. Those in other languages are in the folder of this name.
+// applications lists the applications under test. Those not written in Go are in the applications directory.
 var applications = []application{
 	{"asynq", 1, openAsynq},
 	{"go-redis/cache", 0, openGoCache},
@@ -47,8 +47,8 @@ var applications = []application{
 	{"PHP sessions", 0, debian("sessions.php", "php-redis")},
 }
 
-// scripted is an application in another language. It finds the address in REDIS_URL, reads the name of each round,
-// and prints "ok" or "error TEXT" after it.
+// scriptedApplication is an application in another language. It takes the address from REDIS_URL, reads the name of
+// each round from standard input, and prints "ok" or "error TEXT" after the round.
 type scripted struct{ *program }
 
 func (s scripted) round(name string) error {
@@ -56,7 +56,7 @@ func (s scripted) round(name string) error {
 	return err
 }
 
-// debian runs a file of the folder applications with Debian's packages.
+// debian runs a file from the applications directory that needs the given Debian packages.
 func debian(file string, packages ...string) func(*testing.T, string) running {
 	interpreter := map[string]string{".py": "/usr/bin/python3", ".rb": "ruby", ".php": "php"}[filepath.Ext(file)]
 	return func(t *testing.T, url string) running {
@@ -69,10 +69,11 @@ func debian(file string, packages ...string) func(*testing.T, string) running {
 	}
 }
 
-// npm runs a file of the folder applications with the packages of js/package-lock.json.
+// npm runs a file from the applications directory with the packages in js/package-lock.json.
 func npm(file string) func(*testing.T, string) running {
 	return func(t *testing.T, url string) running {
-		// Imports are looked for from where the file is. Its folder is its own: others that start read their files.
+		// Imports resolve relative to the file. Each application gets its own copy of the directory, because others may
+		// be reading theirs during startup.
 		dir := filepath.Join(packages(t), "applications", file)
 		require.NoError(t, os.RemoveAll(dir))
 		require.NoError(t, os.CopyFS(dir, os.DirFS("applications")))
@@ -87,7 +88,7 @@ func run(t *testing.T, url, dir, interpreter, file string) running {
 	return scripted{startProgram(t, cmd)}
 }
 
-// crew is all applications at work at once on one server.
+// applicationGroup runs all applications concurrently against one server.
 type crew struct {
 	workers map[string]running
 	failed  map[string]error
@@ -104,7 +105,7 @@ func newCrew(t *testing.T, address string) *crew {
 	return c
 }
 
-// work lets all go through rounds, one at least, until enough is closed, and begin none after that.
+// runRounds makes every application run rounds until stop is closed. Each runs at least one.
 func (c *crew) work(enough <-chan struct{}) {
 	var all sync.WaitGroup
 	var mu sync.Mutex
@@ -132,7 +133,7 @@ func (c *crew) work(enough <-chan struct{}) {
 	all.Wait()
 }
 
-// dismiss ends all, and says of each how it went.
+// closeAndCheck closes the applications and reports each result as a subtest.
 func (c *crew) dismiss(t *testing.T) {
 	t.Logf("%d rounds", c.rounds)
 	for _, a := range applications {
@@ -145,7 +146,7 @@ func (c *crew) dismiss(t *testing.T) {
 	}
 }
 
-// once is enough.
+// singleRound is a closed channel, which makes runRounds stop after one round.
 var once = func() <-chan struct{} {
 	c := make(chan struct{})
 	close(c)

@@ -23,20 +23,20 @@ import (
 type browser struct {
 	t    *testing.T
 	ctx  context.Context
-	base string // of the only server that it may ask
+	base string // URL of the only server the page may contact
 
 	mu    sync.Mutex
-	wrong []string // what no page should do; guarded by mu
+	wrong []string // errors and external requests; guarded by mu
 }
 
-// openBrowser starts a Chromium of its own, which asks nobody but base.
+// openBrowser starts a dedicated Chromium that should contact only base.
 func openBrowser(t *testing.T, base string) *browser {
 	t.Helper()
 	path, err := exec.LookPath("chromium")
 	if err != nil {
 		missing(t, "there is no browser (Debian package chromium)")
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 8*budget) // on a machine that does much else
+	ctx, cancel := context.WithTimeout(t.Context(), 8*budget) // allow for a busy machine
 	t.Cleanup(cancel)
 	ctx, stop := chromedp.NewExecAllocator(ctx, chromedp.ExecPath(path), chromedp.UserDataDir(t.TempDir()), chromedp.Headless, chromedp.DisableGPU, chromedp.NoFirstRun,
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-background-networking", true), chromedp.Flag("disable-component-update", true),
@@ -55,7 +55,7 @@ func openBrowser(t *testing.T, base string) *browser {
 	return b
 }
 
-// notice notes what no page should do.
+// handleEvent records exceptions, log entries and requests to other servers as problems.
 func (b *browser) notice(event any) {
 	wrong := ""
 	switch e := event.(type) {
@@ -69,7 +69,7 @@ func (b *browser) notice(event any) {
 			wrong += " " + e.ExceptionDetails.Exception.Description
 		}
 	case *log.EventEntryAdded:
-		if e.Entry.Source != log.EntrySourceNetwork { // answers such as 412 are as they should be
+		if e.Entry.Source != log.EntrySourceNetwork { // HTTP errors such as 412 are expected
 			wrong = e.Entry.Text
 		}
 	}
@@ -80,7 +80,7 @@ func (b *browser) notice(event any) {
 	}
 }
 
-// do runs JavaScript that may await something.
+// evaluate runs JavaScript and returns its result, awaiting it if it is a promise.
 func do[T any](b *browser, script string) T {
 	b.t.Helper()
 	v, err := chromedp.Run(b.ctx, chromedp.Evaluate[T](script, func(p *runtime.EvaluateParams) { p.AwaitPromise = new(true) }))
@@ -96,11 +96,11 @@ func (b *browser) await(within time.Duration, expression string) {
 		if time.Now().After(end) {
 			require.Fail(b.t, "the page does not get there", "%s\nafter %s: %s\n%s", expression, within, do[string](b, "document.body.innerText"), b.wrong)
 		}
-		time.Sleep(20 * time.Millisecond) // between two looks
+		time.Sleep(20 * time.Millisecond) // poll interval
 	}
 }
 
-// open shows a page of a width, and light or dark.
+// open loads a page with the given viewport width and color scheme.
 func (b *browser) open(page string, width int64, scheme string) {
 	b.t.Helper()
 	_, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
@@ -108,14 +108,14 @@ func (b *browser) open(page string, width int64, scheme string) {
 	require.NoError(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(width, 860), chromedp.Navigate(b.base+"/"+page)))
 }
 
-// click clicks on the first element that a selector finds.
+// click clicks the first element that matches selector.
 func (b *browser) click(selector string) {
 	b.t.Helper()
 	b.await(budget, "document.querySelector(`"+selector+"`)")
 	require.NoError(b.t, chromedp.Do(b.ctx, chromedp.Click(chromedp.CSS(selector))))
 }
 
-// enter replaces what a field holds, as typing does.
+// enter replaces the contents of a field by typing text.
 func (b *browser) enter(selector, text string) {
 	b.t.Helper()
 	b.await(budget, "document.querySelector(`"+selector+"`)")
@@ -123,7 +123,7 @@ func (b *browser) enter(selector, text string) {
 	require.NoError(b.t, chromedp.Do(b.ctx, chromedp.SendKeys(chromedp.CSS(selector), text)))
 }
 
-// checkAccess looks for what keeps people from using the page: WCAG AA, as far as a program can tell.
+// checkAccessibility runs the automated WCAG AA checks and verifies that the page fits the viewport.
 func (b *browser) checkAccess(axe, page string) {
 	b.t.Helper()
 	if !do[bool](b, "Boolean(window.axe)") {

@@ -15,7 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tracking"
 )
 
-// risingKey is one whose number only rises. It knows what was acknowledged, and when.
+// monotonicKey is a counter key with a record of each acknowledged value and its time.
 type risingKey struct {
 	key string
 
@@ -28,7 +28,8 @@ type ackedCount struct {
 	at    time.Time
 }
 
-// atLeast returns what everybody must see who reads later than the bound after it.
+// minVisible returns the lowest value that a read starting at the given time may see: the last one acknowledged more
+// than tracking.Bound earlier.
 func (c *risingKey) atLeast(read time.Time) (value int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -48,18 +49,18 @@ func (c *risingKey) raise(ctx context.Context, writer rueidis.Client) {
 			c.acked = append(c.acked, ackedCount{value, time.Now()})
 			c.mu.Unlock()
 		}
-		time.Sleep(rand.N(300 * time.Millisecond)) // most reads are to find a value in the cache
+		time.Sleep(rand.N(300 * time.Millisecond)) // so that most reads hit the cache
 	}
 }
 
-// cacher reads through the cache of a client of one node.
+// cachingReader reads through the client-side cache of a client connected to one node.
 type cacher struct {
 	client      rueidis.Client
 	hits, reads int
 	tooOld      []string
 
 	mu sync.Mutex
-	// frozen: its node was stopped, and could not tell it anything until lately.
+	// frozen is set while the node is suspended and shortly afterwards, when invalidations may be delayed.
 	frozen bool // guarded by mu
 }
 
@@ -125,7 +126,7 @@ func TestNoCachedValueIsOlderThanTheBoundWhileLeadersDie(t *testing.T) {
 	for i, n := range nodes.Status(t.Context()).Nodes {
 		cachers[i].setFrozen(true)
 		require.NoError(t, syscall.Kill(n.PID, syscall.SIGSTOP))
-		time.Sleep(downtime) // this is the fault: others lead meanwhile
+		time.Sleep(downtime) // long enough for other nodes to take over
 		require.NoError(t, syscall.Kill(n.PID, syscall.SIGCONT))
 		time.Sleep(tracking.Bound)
 		cachers[i].setFrozen(false)

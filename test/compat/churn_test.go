@@ -14,10 +14,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// allowed are the errors that a client may show while nodes die: it could not
-// connect, it lost its connection or patience, or the server said that the command
-// was not executed or may have been. What says that a client was sent in circles
-// or misunderstood an answer is not among them.
+// allowedErrors matches the errors that a client may report while nodes die: connection failures, timeouts, and replies
+// saying that the command was not executed or has an unknown outcome. Redirect loops and protocol errors are not
+// allowed.
 var allowed = regexp.MustCompile(`(?i)connect|closed|reset|refused|EOF|broken pipe|time[d ]*out|CLUSTERDOWN|UNKNOWNRESULT|max retries per request`)
 
 // worker writes a new key with every operation while nodes die.
@@ -54,14 +53,13 @@ func (w *worker) run(ctx context.Context) {
 		if w.step() != nil {
 			select {
 			case <-ctx.Done():
-			case <-time.After(10 * time.Millisecond): // as a user would
+			case <-time.After(10 * time.Millisecond): // back off
 			}
 		}
 	}
 }
 
-// verify reads back what was acknowledged, with the client that wrote it: it must
-// have found the cluster again.
+// verify reads back every acknowledged write using the same client, which must have reconnected.
 func (w *worker) verify(t *testing.T) {
 	t.Logf("%d of %d writes acknowledged; refused: %v", len(w.acknowledged), w.attempts, w.refused)
 	require.Empty(t, w.bad, "errors that do not come from a node's end")
@@ -75,21 +73,22 @@ func (w *worker) verify(t *testing.T) {
 	}
 }
 
-// endNodes ends every node once, and with it all leaders. Each comes back before the next one goes.
+// restartAllNodes signals each node in turn, and waits for it to recover before continuing. This forces a failover of
+// every partition.
 func endNodes(t *testing.T, signal syscall.Signal) {
 	for i := range nodes.Status(t.Context()).Nodes {
 		restart(t, i, signal)
 	}
 }
 
-// awaitLeaders waits until every node leads partitions again, as others expect to find the cluster.
+// awaitLeaders waits until every node leads a partition again, as later tests expect.
 func awaitLeaders(t *testing.T) {
 	require.Eventually(t, func() bool {
 		return !slices.ContainsFunc(nodes.Status(t.Context()).Nodes, func(n localcluster.Node) bool { return n.Leaders == 0 })
 	}, budget, 100*time.Millisecond)
 }
 
-// restart ends a node and waits until it is back.
+// restart signals a node and waits until it has restarted and the cluster is ready.
 func restart(t *testing.T, i int, signal syscall.Signal) {
 	before := nodes.Status(t.Context()).Nodes[i]
 	require.NoError(t, syscall.Kill(before.PID, signal))

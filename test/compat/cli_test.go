@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// redisCLI runs redis-cli for every command, on one node after the other.
+// redisCLI runs redis-cli once per command, rotating through the nodes.
 type redisCLI struct {
 	path      string
 	flags     []string
@@ -40,7 +40,7 @@ func openRedisCLICluster(t *testing.T, addresses []string, prefix string) client
 	c := &redisCLI{path: redisTool(t, "redis-cli"), addresses: addresses, flags: []string{"-c"}}
 	c.scenario(t, prefix)
 	scanned := map[string]bool{}
-	for range addresses { // --scan asks one node
+	for range addresses { // --scan covers only one node
 		for _, key := range strings.Fields(c.must(t, "--scan", "--pattern", prefix+"scan:*")) {
 			scanned[key] = true
 		}
@@ -127,7 +127,7 @@ func TestRedisCLIFindsBigKeysAndLoadsData(t *testing.T) {
 	require.Contains(t, run("", "--memkeys"), `Biggest string found '"big:9`)
 	require.Contains(t, run("", "help", "msetex"), "numkeys key value [key value ...]")
 
-	// On the cluster port each node tells of what it serves. Leaders may have moved a moment ago.
+	// On the cluster port each node reports only the partitions it leads. Retry, because leaders may have just moved.
 	require.EventuallyWithT(t, func(t *assert.CollectT) {
 		found := 0
 		for _, address := range clustered.addresses() {

@@ -11,8 +11,8 @@ import (
 	"github.com/ringkv/ringkv/test/need"
 )
 
-// client is a library or a program under test, on one port of the cluster. Errors
-// are what its user would see.
+// client is a library or program under test, connected to one kind of port. Its errors are those that an application
+// would see.
 type client interface {
 	set(key, value string) error
 	// get returns an empty value for a key that does not exist.
@@ -20,30 +20,29 @@ type client interface {
 	close()
 }
 
-// kind is a way to make a client.
+// kind describes a client and how to create it.
 type kind struct {
 	name string
 	port port
-	// open connects, goes through the scenario with keys that begin with prefix, and returns the client.
+	// open connects, runs the client's scenario on keys that start with prefix, and returns the client.
 	open func(t *testing.T, addresses []string, prefix string) client
-	// own matches errors that are the client's own doing; nil: there are none.
+	// knownErrors matches errors caused by the client's own limitations. It may be nil.
 	own *regexp.Regexp
 }
 
 func (k kind) String() string { return k.name + "/" + string(k.port) }
 
-// kinds are all clients under test.
+// clientKinds lists the clients under test.
 var kinds = []kind{
 	{name: "go-redis", port: plain, open: openGoRedis},
-	// It counts failed attempts to connect among its three redirections, and gives
-	// up with whatever came last.
+	// go-redis counts failed connection attempts toward its limit of three redirects, and then returns the last error.
 	{name: "go-redis", port: clustered, open: openGoRedisCluster, own: regexp.MustCompile(`^MOVED `)},
 	{name: "rueidis", port: plain, open: openRueidisPlain},
 	{name: "rueidis", port: clustered, open: openRueidis},
 	{name: "redis-cli", port: plain, open: openRedisCLI},
 	{name: "redis-cli", port: clustered, open: openRedisCLICluster},
 	{name: "redis-py", port: plain, open: python("plain")},
-	// Up to 4.3 it cannot ask a seed again whose connection it has lost.
+	// Up to version 4.3, redis-py cannot reuse a seed node after losing its connection.
 	{name: "redis-py", port: clustered, open: python("cluster"), own: regexp.MustCompile(`cannot pickle '_thread.lock' object`)},
 	{name: "ioredis", port: plain, open: node("ioredis.js", "plain")},
 	{name: "ioredis", port: clustered, open: node("ioredis.js", "cluster")},
@@ -54,8 +53,7 @@ var kinds = []kind{
 
 var prefixes atomic.Int64
 
-// newPrefix returns what no key of the cluster begins with yet, whichever tests have run
-// and however often.
+// newPrefix returns a key prefix that no test in this process has used.
 func newPrefix() string { return fmt.Sprintf("compat:%d:", prefixes.Add(1)) }
 
 func TestClientsFindWhatTheyExpect(t *testing.T) {
@@ -75,7 +73,7 @@ func TestClientsFindWhatTheyExpect(t *testing.T) {
 	}
 }
 
-// missing skips a test whose program is not installed; in CI everything is.
+// skipMissing skips a test whose dependency is not installed, or fails it in CI.
 func missing(t *testing.T, format string, args ...any) {
 	t.Helper()
 	need.Missing(t, format, args...)

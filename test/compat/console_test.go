@@ -16,10 +16,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/load"
 )
 
-// pictures is the folder for the pictures of the docs; empty: none are made.
+// screenshotDir is the output directory for the manual's screenshots. If empty, none are taken.
 var pictures = flag.String("pictures", "", "write pictures of the console into this folder")
 
-// TestPeopleLookAfterAClusterInABrowser opens the console as people do. The other tests' cluster is what it shows.
+// TestConsoleInBrowser drives the web console of the shared cluster in a real browser.
 func TestPeopleLookAfterAClusterInABrowser(t *testing.T) {
 	if nodes == nil {
 		t.Skip("needs real processes and some seconds")
@@ -62,7 +62,7 @@ func TestPeopleLookAfterAClusterInABrowser(t *testing.T) {
 	b.click("form.login button.main")
 	b.await(budget, `document.querySelector("#who").textContent.startsWith("`+user+`")`)
 
-	// Who may not see how the cluster is hears what it takes, and is shown the way to the data.
+	// A user who may not view the cluster status is told which permission is missing, and gets a link to the Data page.
 	require.NoError(t, client.Do(t.Context(), "ACL", "SETUSER", user, "-info").Err())
 	b.open("", 1200, "light")
 	b.await(budget, `document.querySelector("#sentence")?.textContent.includes("with the rule +info") && document.querySelector("main a[href='#/data']")`)
@@ -166,7 +166,7 @@ func TestPeopleLookAfterAClusterInABrowser(t *testing.T) {
 	require.Empty(t, b.wrong)
 }
 
-// draw makes the pictures of the docs, when the cluster was busy for some minutes, instead of the test.
+// takeScreenshots runs a load for a few minutes and then takes the manual's screenshots. It runs instead of the test.
 func draw(t *testing.T, folder, address, console string) {
 	t.Helper()
 	b := openBrowser(t, console) // first, so that the screenshot follows the load without a gap

@@ -7,18 +7,18 @@ import (
 	"strings"
 )
 
-// commands makes random commands on the keys of one slot. What Redis and ringkv may
-// answer differently is not among them; most are such that it shows later if one was
-// lost or executed twice. internal/kv/resp compares all commands and their options.
+// commandGenerator generates random commands on the keys of one slot. It avoids commands whose replies may legitimately
+// differ between Redis and ringkv, and prefers those whose loss or duplication is visible later. internal/kv/resp
+// compares all commands and their options.
 type commands struct {
 	*rand.Rand
-	tag string // of all keys
+	tag string // hash tag of all keys
 }
 
-// expiryBase is far in the future: nothing expires while keys are compared.
+// expiryBase is far in the future, so that no key expires during the comparison.
 const expiryBase = 4_000_000_000
 
-// names are those of strings first, and then two of each other type.
+// keyNames lists four string keys, followed by two keys of each other type.
 var names = []string{"a", "b", "c", "d", "hash1", "hash2", "list1", "list2", "set1", "set2", "scores1", "scores2"}
 
 func (c *commands) keys() (all []string) {
@@ -30,7 +30,7 @@ func (c *commands) keys() (all []string) {
 
 func (c *commands) named(name string) string { return name + "{" + c.tag + "}" }
 
-// key is a key that mostly holds a string, and of is one that mostly holds another type.
+// key returns a key that usually holds a string.
 func (c *commands) key() string { return c.named(names[c.IntN(4)]) }
 
 func (c *commands) of(kind string) string {
@@ -60,12 +60,12 @@ func (c *commands) number() string { return strconv.Itoa(c.IntN(2000) - 1000) }
 
 func (c *commands) small() string { return strconv.Itoa(c.IntN(60) - 20) }
 
-// element is one of few, so that it is met again.
+// element returns a member of a small set, so that elements recur.
 func (c *commands) element() string { return strconv.Itoa(c.IntN(elementCount)) }
 
 const elementCount = 8
 
-// next is one command, or a transaction.
+// next returns a single command or a transaction.
 func (c *commands) next() [][]string {
 	if c.IntN(12) > 0 {
 		return [][]string{c.one()}
@@ -114,8 +114,7 @@ func (c *commands) one() []string {
 	)()
 }
 
-// onCollection is a command about a hash, a list, a set or a sorted set. None has a reply in any
-// order.
+// collectionCommand returns a hash, list, set or sorted set command. It avoids commands with unordered replies.
 func (c *commands) onCollection() []string {
 	hash, list, set, scores, e := c.of("hash"), c.of("list"), c.of("set"), c.of("scores"), c.element()
 	list2, set2, scores2, side := c.of("list"), c.of("set"), c.of("scores"), pick(c, "LEFT", "RIGHT")
@@ -145,7 +144,7 @@ func (c *commands) onCollection() []string {
 		func() []string { return []string{pick(c, "ZUNIONSTORE", "ZINTERSTORE"), scores, "2", scores2, set} },
 		func() []string { return []string{"SORT", set, "ALPHA", pick(c, "ASC", "DESC"), "STORE", list} },
 		func() []string { return []string{pick(c, "RENAME", "RENAMENX", "COPY", "DEL"), hash, c.of("hash")} },
-		// What there is they take at once.
+		// Blocking commands return immediately if an element is available.
 		func() []string { return []string{pick(c, "BLPOP", "BRPOP"), list, list2, "0.001"} },
 		func() []string { return []string{"BLMOVE", list, list2, side, "LEFT", "0.001"} },
 		func() []string { return []string{"BLMPOP", "0.001", "2", list, list2, side, "COUNT", "3"} },
@@ -153,7 +152,7 @@ func (c *commands) onCollection() []string {
 	)()
 }
 
-// state reads everything that the commands can have changed, at one moment.
+// stateQuery returns a transaction that reads everything the generated commands can change.
 func (c *commands) state() [][]string {
 	all := [][]string{{"MULTI"}, append([]string{"MGET"}, c.keys()...)}
 	fields := make([]string, elementCount)

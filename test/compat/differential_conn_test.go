@@ -10,26 +10,25 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// patience is how long an answer may take: longer than a node waits for a leader.
+// replyTimeout bounds the wait for a reply. It is longer than a node's wait for a leader.
 const patience = 20 * time.Second
 
-// conversation sends commands to a server or to any node of a cluster, and follows MOVED
-// as a client of Redis Cluster does. All its commands are about one slot at a time.
+// conversation sends commands to a server or to any node of a cluster, and follows MOVED like a Redis Cluster client.
+// Each batch of commands must address a single slot.
 type conversation struct {
 	addresses []string
-	at        string // where the last command was executed
+	at        string // address that executed the last command
 	next      int
 	conn      *respclient.Conn
-	replies   int // in all
-	moved     int // how often it was sent elsewhere
+	replies   int // total replies received
+	moved     int // redirects followed
 }
 
-// errUnknownOutcome means that commands were executed once or not at all, or will be.
+// errUnknownOutcome means that the commands execute at most once, and may still do so later.
 var errUnknownOutcome = errors.New("the outcome is unknown")
 
-// do sends commands until they are executed, and returns their replies as text. It
-// repeats what certainly was not executed: a command that never left, MOVED, and
-// CLUSTERDOWN. The only error but that of ctx is errUnknownOutcome.
+// do sends commands and returns their replies as text. It retries only if they certainly did not execute: after a
+// failure to connect, MOVED or CLUSTERDOWN. The only possible errors are errUnknownOutcome and the error of ctx.
 func (c *conversation) do(ctx context.Context, commands [][]string) (string, error) {
 	for ctx.Err() == nil {
 		if c.conn == nil && !c.connect(ctx) {
@@ -54,7 +53,7 @@ func (c *conversation) do(ctx context.Context, commands [][]string) (string, err
 	return "", ctx.Err()
 }
 
-// movedTo finds the address in the first MOVED of some replies.
+// movedTo returns the address in the first MOVED reply in text.
 func movedTo(text string) (address string, moved bool) {
 	_, rest, moved := strings.Cut(text, "(error) MOVED ")
 	if !moved {
@@ -65,8 +64,7 @@ func movedTo(text string) (address string, moved bool) {
 	return address, true
 }
 
-// connect makes a connection to where the last command was executed, or to the next
-// node.
+// connect connects to the current address, or to the next node if there is none, and reports whether it succeeded.
 func (c *conversation) connect(ctx context.Context) bool {
 	if c.at == "" {
 		c.at = c.addresses[c.next%len(c.addresses)]
@@ -77,7 +75,7 @@ func (c *conversation) connect(ctx context.Context) bool {
 		c.at = ""
 		select {
 		case <-ctx.Done():
-		case <-time.After(10 * time.Millisecond): // the node is down: to the next one, without haste
+		case <-time.After(10 * time.Millisecond): // the node is down: back off, then try the next
 		}
 		return false
 	}
@@ -85,15 +83,15 @@ func (c *conversation) connect(ctx context.Context) bool {
 	return true
 }
 
-// leave drops the connection; the next one is to the address, or to any node.
+// disconnect closes the connection. The next one goes to the given address, or to any node if it is empty.
 func (c *conversation) leave(to string) {
 	if c.conn != nil {
-		_ = c.conn.Close() // of no more use
+		_ = c.conn.Close()
 	}
 	c.conn, c.at = nil, to
 }
 
-// exchange sends the commands in one go and returns their replies.
+// exchange pipelines the commands and returns their replies.
 func (c *conversation) exchange(commands [][]string) (string, error) {
 	if err := c.conn.SetDeadline(time.Now().Add(patience)); err != nil {
 		return "", err

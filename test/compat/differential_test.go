@@ -39,25 +39,24 @@ func startRedis(t *testing.T) (address string) {
 	return address
 }
 
-// comparison does the same to ringkv and to Redis, on keys that nobody else uses, and
-// compares what they answer.
+// comparison sends the same commands to ringkv and Redis, on private keys, and compares the replies.
 //
-// A command whose outcome is unknown was executed once, or never, or may yet be. So the
-// state of its keys is read, which must be that of Redis with or without the command;
-// from then on other keys are used, and at the end the old ones are looked at again.
+// A command with an unknown outcome executes at most once, possibly later. The state of its keys must therefore match
+// the state in Redis either before or after the command. The comparison checks this, switches to new keys, and checks
+// the abandoned keys again at the end.
 type comparison struct {
 	name         string
 	ours, theirs *conversation
 	commands     commands
-	group        int       // of keys, by number
-	abandoned    []outcome // of unknown outcomes
+	group        int       // number of the current key group
+	abandoned    []outcome // key groups with an unknown outcome
 }
 
-// outcome is a group of keys whose last command was executed or not.
+// unknownOutcome is a key group whose last command may or may not have executed.
 type outcome struct {
 	commands      commands
 	command       [][]string
-	before, after string // the states that are right
+	before, after string // the two valid states
 }
 
 func newComparison(name string, ours []string, theirs string, random *rand.Rand) *comparison {
@@ -68,7 +67,7 @@ func newComparison(name string, ours []string, theirs string, random *rand.Rand)
 	return c
 }
 
-// begin begins with new keys.
+// newKeyGroup switches to a fresh set of keys.
 func (c *comparison) begin() {
 	c.group++
 	c.commands.tag = fmt.Sprintf("%s-%d", c.name, c.group)
@@ -94,7 +93,7 @@ func (c *comparison) step(ctx context.Context) error {
 	return err
 }
 
-// settle finds out what became of a command.
+// resolve handles a command with an unknown outcome: it records both valid states, abandons the keys and checks them.
 func (c *comparison) settle(ctx context.Context, command [][]string) error {
 	before, err := c.theirs.do(ctx, c.commands.state())
 	if err != nil {
@@ -113,12 +112,12 @@ func (c *comparison) settle(ctx context.Context, command [][]string) error {
 	return c.check(ctx, &o)
 }
 
-// check reads the keys of an unknown outcome.
+// check verifies that the keys of o are in one of the two valid states.
 func (c *comparison) check(ctx context.Context, o *outcome) error {
 	for {
 		now, err := c.ours.do(ctx, o.commands.state())
 		switch {
-		case errors.Is(err, errUnknownOutcome): // of a read: once more
+		case errors.Is(err, errUnknownOutcome): // reads are safe to retry
 		case err != nil:
 			return err
 		case now != o.before && now != o.after:
@@ -129,7 +128,7 @@ func (c *comparison) check(ctx context.Context, o *outcome) error {
 	}
 }
 
-// end looks at all unknown outcomes once more, and gives the connections up.
+// finish rechecks all unknown outcomes and closes the connections.
 func (c *comparison) end(ctx context.Context) error {
 	for i := range c.abandoned {
 		if err := c.check(ctx, &c.abandoned[i]); err != nil {
@@ -141,8 +140,8 @@ func (c *comparison) end(ctx context.Context) error {
 	return nil
 }
 
-// compare runs comparisons on both ports while disturb runs, and at least so many
-// commands in each.
+// compare runs comparisons on both ports until disturb has returned and each comparison has seen at least minReplies
+// replies.
 func compare(t *testing.T, least int, disturb func(ctx context.Context) error) {
 	if nodes == nil {
 		t.Skip("needs real processes and some seconds")
@@ -153,7 +152,7 @@ func compare(t *testing.T, least int, disturb func(ctx context.Context) error) {
 	}
 	t.Logf("seed %d: again with -differential-seed", seed)
 	redis := startRedis(t)
-	run := rand.Uint32() // the cluster may have keys of an earlier run
+	run := rand.Uint32() // the cluster may hold keys from an earlier run
 	ctx, cancel := context.WithTimeout(t.Context(), 4*budget)
 	defer cancel()
 	disturbed := make(chan struct{})
@@ -209,7 +208,7 @@ func TestAClusterAnswersAsRedisWhileLeadersChange(t *testing.T) {
 	})
 }
 
-// endNode ends a node with a signal and waits until it is back and all is well.
+// restartNode signals a node and waits until it has restarted and the cluster is ready.
 func endNode(ctx context.Context, i int, signal syscall.Signal) error {
 	before := nodes.Status(ctx).Nodes[i]
 	if err := syscall.Kill(before.PID, signal); err != nil {
@@ -223,6 +222,6 @@ func endNode(ctx context.Context, i int, signal syscall.Signal) error {
 		case time.Now().After(end):
 			return fmt.Errorf("%s is not back %s after %s", before.Name, budget, signal)
 		}
-		time.Sleep(20 * time.Millisecond) // between two looks
+		time.Sleep(20 * time.Millisecond) // poll interval
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
 )
 
-// TestFilesOfRedisGoOutAndIn: redis-cli --rdb copies the cluster, and what it wrote can be imported.
+// TestRDBExportAndImport checks that redis-cli --rdb exports the cluster, and that the file can be imported again.
 func TestFilesOfRedisGoOutAndIn(t *testing.T) {
 	ctx, prefix := t.Context(), newPrefix()
 	c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: clustered.addresses()})

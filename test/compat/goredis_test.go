@@ -55,7 +55,7 @@ func openGoRedisCluster(t *testing.T, addresses []string, prefix string) client 
 		return it.Err()
 	}))
 	require.Len(t, scanned, 100)
-	// Commands on many keys are split by the client, as COMMAND tells it to.
+	// The client uses the output of COMMAND to route multi-key commands.
 	require.NoError(t, c.Watch(t.Context(), func(tx *redis.Tx) error {
 		_, err := tx.TxPipelined(t.Context(), func(p redis.Pipeliner) error {
 			p.Set(t.Context(), prefix+"{w}", "w", 0)

@@ -20,7 +20,7 @@ func loadLibrary(t *testing.T, s *realServer, name string, result int) {
 	require.NoError(t, s.FunctionLoadReplace(t.Context(), code).Err())
 }
 
-// fillSource gives a server keys of every type, with names that begin with prefix, and a library.
+// fillSource writes keys of every type, named with prefix, and loads a function library.
 func fillSource(t *testing.T, kind serverKind, s *realServer, prefix string) {
 	t.Helper()
 	lines := []string{
@@ -36,7 +36,7 @@ func fillSource(t *testing.T, kind serverKind, s *realServer, prefix string) {
 	loadLibrary(t, s, prefix+"library", 1)
 }
 
-// following is a kvctl import --follow that has loaded its snapshot.
+// followProcess is a running kvctl import --follow that has loaded its snapshot.
 type following struct {
 	cmd *exec.Cmd
 	out *bufio.Reader
@@ -59,7 +59,7 @@ func startFollowing(t *testing.T, c *ownCluster, args ...string) *following {
 	return f
 }
 
-// wait returns the rest of the output, of a run that must not exit with status 0.
+// wait requires the process to exit with an error, and returns its remaining output.
 func (f *following) wait(t *testing.T) string {
 	t.Helper()
 	rest, err := io.ReadAll(f.out)
@@ -84,7 +84,7 @@ func awaitInfo(t *testing.T, s *realServer, field string) {
 	require.Eventually(t, func() bool { return strings.Contains(s.Info(t.Context()).Val(), field) }, budget, 10*time.Millisecond, field)
 }
 
-// requireWritable fails if a server is paused: the pauses of these tests are longer than the client's timeout.
+// requireWritable fails if the server is paused. The pauses in these tests outlast the client's timeout.
 func requireWritable(t *testing.T, s *realServer) {
 	t.Helper()
 	require.NoError(t, s.Del(t.Context(), "no such key").Err())

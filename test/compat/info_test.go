@@ -11,23 +11,23 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// notInInfo are the fields of Redis 7.0 that a node does not have.
+// omittedInfoFields maps the Redis 7.0 INFO fields that ringkv omits to the reason.
 var notInInfo = map[string]string{
 	"atomicvar_api": "is about C",
 	"gcc_version":   "is about C; see go_version",
 }
 
-// TestInfoHasTheFieldsOfRedis: dashboards and exporters read them by name, and some fail without.
+// Dashboards and exporters read INFO fields by name, and some fail if one is missing.
 func TestInfoHasTheFieldsOfRedis(t *testing.T) {
 	if nodes == nil {
 		t.Skip("needs real processes and some seconds")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), budget)
 	defer cancel()
-	// fields are the names, each behind its section.
+	// fields returns the set of field names, each prefixed with its section.
 	fields := func(address string) map[string]bool {
 		var c *respclient.Conn
-		require.Eventually(t, func() bool { // Redis has just been started
+		require.Eventually(t, func() bool { // Redis may still be starting
 			var err error
 			c, err = respclient.Dial(ctx, address)
 			return err == nil

@@ -17,7 +17,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// buildKvctl builds kvctl beside kvnode, once.
+// buildKvctl builds kvctl once, in the same directory as kvnode.
 var buildKvctl = sync.OnceValues(func() (string, error) {
 	path := filepath.Join(filepath.Dir(thisBuild), "kvctl")
 	if out, err := exec.Command("go", "build", "-o", path, "github.com/ringkv/ringkv/cmd/kvctl").CombinedOutput(); err != nil {
@@ -26,7 +26,7 @@ var buildKvctl = sync.OnceValues(func() (string, error) {
 	return path, nil
 })
 
-// ownCluster is a cluster that one test has to itself, with a client for database 0.
+// dedicatedCluster is a cluster for a single test, with a client for database 0.
 type ownCluster struct {
 	*redis.Client
 	address, dir, program string
@@ -80,7 +80,7 @@ func (c *ownCluster) kvctl(t *testing.T, args ...string) string {
 	return strings.Join(strings.Fields(string(out)), " ")
 }
 
-// kvctlFails is kvctl for a command that must exit with status 1.
+// kvctlFails is like kvctl, but requires exit status 1.
 func (c *ownCluster) kvctlFails(t *testing.T, args ...string) string {
 	t.Helper()
 	cmd := c.kvctlCommand(t, args...)
@@ -95,7 +95,7 @@ func (c *ownCluster) wipe(t *testing.T) {
 	sendLines(t, c.Client, "FLUSHALL", "FUNCTION FLUSH")
 }
 
-// sendLines executes commands, whose words are separated by spaces, on one connection, and ends in database 0.
+// sendLines executes space-separated commands on one connection, and then selects database 0 again.
 func sendLines(t *testing.T, client *redis.Client, lines ...string) {
 	t.Helper()
 	_, err := client.Pipelined(t.Context(), func(p redis.Pipeliner) error {

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestClientsLogInWithURLsAndOptions: on both ports, with a password that must be encoded in a
-// URL. The cluster stays open to all others.
+// TestClientsLogInWithURLsAndOptions authenticates on both ports with a password that needs URL encoding. The cluster
+// stays open to unauthenticated clients.
 func TestClientsLogInWithURLsAndOptions(t *testing.T) {
 	if nodes == nil {
 		t.Skip("needs real processes and some seconds")
@@ -97,7 +97,7 @@ func TestClientsLogInWithURLsAndOptions(t *testing.T) {
 		}
 		source, err := os.ReadFile("js/login.js")
 		require.NoError(t, err)
-		script := filepath.Join(root, "login.js") // imports are looked for from where the script is
+		script := filepath.Join(root, "login.js") // imports resolve relative to the script
 		require.NoError(t, os.WriteFile(script, source, 0o600))
 		out, err := exec.CommandContext(ctx, "node", script, urls[plain], urls[clustered]).CombinedOutput()
 		require.NoError(t, err, "%s", out)

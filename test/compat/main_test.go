@@ -1,6 +1,5 @@
-// Package compat tests that the clients people use work with ringkv: the real
-// programs and libraries against a local cluster of real kvnode processes, on the
-// plain port and on the cluster port, at rest and while nodes die.
+// Package compat tests compatibility with real Redis clients. It runs the programs and libraries against a local
+// cluster of kvnode processes, on the standard port and the cluster port, with and without node failures.
 package compat
 
 import (
@@ -15,20 +14,19 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster/localtest"
 )
 
-// budget is the longest that any single wait may take.
+// waitTimeout bounds any single wait.
 const budget = time.Minute
 
-// downtime is how long a node that was ended stays away: longer than an election, so
-// that clients must do without it.
+// downtime is how long a stopped node stays down. It exceeds an election, so clients must fail over.
 const downtime = 2 * time.Second
 
 // nodes is the cluster that all tests share; nil with -short.
 var nodes *localcluster.Cluster
 
-// thisBuild is the kvnode that the nodes run.
+// kvnodePath is the kvnode binary under test.
 var thisBuild string
 
-// authority has signed the certificate of all nodes, files holds its own.
+// authority is the CA that signed the nodes' certificate, and files holds that certificate's paths.
 var (
 	authority *certtest.Authority
 	files     certificate.Files
@@ -42,7 +40,7 @@ const (
 	clustered port = "cluster"
 )
 
-// addresses are those of all nodes.
+// addresses returns every node's address for this kind of port.
 func (p port) addresses() (out []string) {
 	for _, n := range nodes.Status(context.Background()).Nodes {
 		if p == plain {

@@ -14,7 +14,8 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// TestAClientHearsOfItsOwnChangesAsWithRedis: what it has read before, in the same script or transaction, is old.
+// TestOwnWritesInvalidateAsInRedis checks that a client's write invalidates a key that it read earlier, even in the
+// same script or transaction.
 func TestAClientHearsOfItsOwnChangesAsWithRedis(t *testing.T) {
 	if nodes == nil {
 		t.Skip("needs real processes")
@@ -36,14 +37,14 @@ func TestAClientHearsOfItsOwnChangesAsWithRedis(t *testing.T) {
 		{{"GETSET", key, "b"}},
 	} {
 		theirs := timesTold(t, redis, key, last, commands)
-		for _, address := range plain.addresses() { // it is the leader of one, and sends to it from the others
+		for _, address := range plain.addresses() { // covers the leader and the nodes that forward to it
 			require.Equal(t, theirs, timesTold(t, address, key, last, commands), "%q at %s", commands, address)
 		}
 	}
 }
 
-// timesTold returns how often a client is told to forget a key while it executes commands. Another key of the
-// same partition, which somebody else changes at the end, shows when it has heard everything.
+// countInvalidations returns the number of invalidations of key that a client receives while executing commands.
+// Another client finally changes last, a key in the same partition, whose invalidation marks the end.
 func timesTold(t *testing.T, address, key, last string, commands [][]string) int {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()

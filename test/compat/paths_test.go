@@ -21,7 +21,8 @@ const (
 	onlyInBackup = "Not included: users (app) and settings (notify-keyspace-events)."
 )
 
-// fillCluster gives a cluster every type, every database, values of several pages, a library, a user and a setting.
+// fillCluster writes keys of every type, keys in every database and multi-page values, and adds a function library, a
+// user and a setting.
 func fillCluster(t *testing.T, c *ownCluster) {
 	t.Helper()
 	fillSource(t, redis70, &realServer{Client: c.Client}, "a")
@@ -41,7 +42,7 @@ func fillCluster(t *testing.T, c *ownCluster) {
 	sendLines(t, c.Client, lines...)
 }
 
-// contentsOf is dataOf with the counters and consumers of the stream "events".
+// contentsOf is like dataOf, but includes the counters and consumers of the stream "events".
 func contentsOf(t *testing.T, address string) map[string]string {
 	t.Helper()
 	data, client := dataOf(t, address), redis.NewClient(&redis.Options{Addr: address, Protocol: 2, ReadTimeout: budget})
@@ -74,7 +75,7 @@ func writeDump(t *testing.T, contents string) string {
 	return file
 }
 
-// TestEveryPathCarriesEverything sends one cluster through each way out and in.
+// TestEveryExportPathPreservesAllData sends one cluster's data through every export and import path.
 func TestEveryPathCarriesEverything(t *testing.T) {
 	place := cluster.BackupPlace{URL: "file://" + t.TempDir()}
 	source, other := startOwnCluster(t, func(o *localcluster.Options) {
@@ -108,7 +109,7 @@ func TestEveryPathCarriesEverything(t *testing.T) {
 		other.kvctl(t, append([]string{"import"}, args...)...)
 		return other.address
 	}
-	// A path returns the address of the server at which the data has arrived.
+	// A path's send function returns the address of the destination server.
 	type path struct {
 		name string
 		send func(t *testing.T) string

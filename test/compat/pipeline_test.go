@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestScriptsOfAPipelineRunInOrder: they make up the name of a key that lies elsewhere, as those of job queues do.
+// TestPipelinedScriptsRunInOrder uses scripts that access an undeclared key in another partition, as job queues do.
 func TestScriptsOfAPipelineRunInOrder(t *testing.T) {
 	c := redis.NewClient(&redis.Options{Addr: plain.addresses()[0]})
 	defer c.Close()

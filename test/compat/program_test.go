@@ -17,25 +17,24 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// program is a client in another language. It is started with the kind of port, all
-// addresses and the prefix, goes through the scenario, prints "ready", and then does
-// what it reads:
+// program is a client in another language. Its arguments are the kind of port, the addresses and the key prefix. It
+// runs its scenario, prints "ready", and then serves these requests from standard input:
 //
 //	set KEY VALUE   ok | error TEXT
 //	get KEY         value VALUE | nil | error TEXT
 //
-// It ends with its input.
+// It exits at the end of its input.
 type program struct {
 	cmd        *exec.Cmd
 	in         io.WriteCloser
 	out        *bufio.Scanner
-	complaints bytes.Buffer // to be read when it has ended
+	complaints bytes.Buffer // read only after the process exits
 }
 
 func startProgram(t *testing.T, cmd *exec.Cmd) *program {
 	c := &program{cmd: cmd}
 	cmd.Stderr = &c.complaints
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // with all that it starts
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that kill reaches its children
 	var err error
 	c.in, err = cmd.StdinPipe()
 	require.NoError(t, err)
@@ -80,7 +79,7 @@ func (c *program) set(key, value string) error {
 
 func (c *program) get(key string) (string, error) { return c.ask("get " + key) }
 
-// kill ends the program and what it has started.
+// kill kills the program and its children.
 func (c *program) kill() { _ = syscall.Kill(-c.cmd.Process.Pid, syscall.SIGKILL) }
 
 func (c *program) close() {
@@ -90,7 +89,7 @@ func (c *program) close() {
 	_ = c.cmd.Wait()
 }
 
-// python runs redis-py. Debian's interpreter is the one that has its package.
+// python runs redis-py with Debian's interpreter, which has the package installed.
 func python(mode string) func(*testing.T, []string, string) client {
 	return func(t *testing.T, addresses []string, prefix string) client {
 		const interpreter = "/usr/bin/python3"
@@ -101,7 +100,7 @@ func python(mode string) func(*testing.T, []string, string) client {
 	}
 }
 
-// packages is the folder that has those of js/package-lock.json.
+// npmRoot returns the directory in which the packages in js/package-lock.json are installed.
 func packages(t *testing.T) string {
 	root, err := filepath.Abs("../../build/compat")
 	require.NoError(t, err)
@@ -121,7 +120,7 @@ func node(script, mode string) func(*testing.T, []string, string) client {
 		}
 		source, err := os.ReadFile(filepath.Join("js", script))
 		require.NoError(t, err)
-		// Imports are looked for from where the script is.
+		// Imports resolve relative to the script.
 		copied := filepath.Join(root, mode+"-"+script)
 		require.NoError(t, os.WriteFile(copied, source, 0o600))
 		serve, err := os.ReadFile(filepath.Join("js", "serve.js"))

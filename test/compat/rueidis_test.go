@@ -12,8 +12,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tracking"
 )
 
-// rueidisClient is github.com/redis/rueidis. It is in cluster mode if the only address
-// that it is given says so, or if it is given several.
+// rueidisClient is github.com/redis/rueidis. It uses cluster mode if it is given several addresses, or if its only
+// server reports cluster mode.
 type rueidisClient struct{ rueidis.Client }
 
 func (c rueidisClient) set(key, value string) error {

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestEveryWayToRunAScriptUsesCorrectLua: the legacy compiler makes the script return 60.
+// The legacy Lua compiler makes this script return 60 instead of 0.
 func TestEveryWayToRunAScriptUsesCorrectLua(t *testing.T) {
 	const script = "local ttl = 60 ttl = redis.call('get', KEYS[#KEYS]) and 1 return ttl or 0"
 	c, ctx := redis.NewClient(&redis.Options{Addr: plain.addresses()[0]}), t.Context()

@@ -18,7 +18,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// addressesOf returns one of every node's addresses.
+// addressesOf returns the selected address of every node.
 func addressesOf(t *testing.T, address func(localcluster.Node) string) (out []string) {
 	for _, n := range nodes.Status(t.Context()).Nodes {
 		require.NotEmpty(t, address(n), n.Name)
@@ -27,8 +27,8 @@ func addressesOf(t *testing.T, address func(localcluster.Node) string) (out []st
 	return out
 }
 
-// waitAnnounced waits until all nodes name these addresses only: one that has begun anew
-// has other ports, of which the others hear a moment later.
+// waitAnnounced waits until all nodes announce only the given addresses. A restarted node has new ports, which its
+// peers learn after a short delay.
 func waitAnnounced(t *testing.T, config *tls.Config, addresses []string) {
 	for _, address := range addresses {
 		c := redis.NewClient(&redis.Options{Addr: address, TLSConfig: config})

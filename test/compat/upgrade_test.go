@@ -23,15 +23,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// upgrade is a cluster that goes from the released build to this one, node by node.
+// upgrade is a cluster in a rolling upgrade from a released version to the current one.
 type upgrade struct {
 	cluster *localcluster.Cluster
 	nodes   []localcluster.Node
-	program string       // what nodes start: a link
-	old     atomic.Int32 // nodes that run the released build
+	program string       // symlink to the binary that nodes run
+	old     atomic.Int32 // nodes still on the released version
 
-	copies map[copyKey]string // hashes; used by compare alone
-	equal  int                // how often two copies were the same
+	copies map[copyKey]string // state hashes; used only by compare
+	equal  int                // number of successful hash comparisons
 }
 
 type copyKey struct {
@@ -41,7 +41,7 @@ type copyKey struct {
 
 const upgradePartitions = 4
 
-// The commits of the releases, by the highest batch format that they know.
+// The commits of past releases, by the highest batch format that they support.
 const (
 	releaseOfFormat1 = "888013c73e2f98c918e18bd03956e3c1a47baa62"
 	releaseOfFormat4 = "6a91b5a2febed52f01bdeda8ae7734f3a2f748a4"
@@ -81,7 +81,7 @@ func startReleased(t *testing.T, commit string) *upgrade {
 	return u
 }
 
-// roll has one node after the other start this build.
+// roll restarts the nodes one at a time with the current binary.
 func (u *upgrade) roll(t *testing.T) {
 	next := u.program + ".next"
 	require.NoError(t, os.Symlink(thisBuild, next))
@@ -97,13 +97,13 @@ func (u *upgrade) roll(t *testing.T) {
 	}
 }
 
-// counter is a client that adds 1 again and again, by a command and its first arguments.
+// counter is a client that repeatedly increments a value by running command with 1 appended.
 type counter struct {
 	conversation
 	command, read  []string
 	added, unknown int
 	refused        map[string]int
-	longest        time.Duration // between two that were done
+	longest        time.Duration // between two successful increments
 }
 
 var number = regexp.MustCompile(`^\(integer\) (\d+)\n$`)
@@ -122,13 +122,13 @@ func (c *counter) run(ctx context.Context, done func()) {
 			done()
 		default:
 			c.refused[text]++
-			time.Sleep(10 * time.Millisecond) // as a user would
+			time.Sleep(10 * time.Millisecond) // back off
 		}
 	}
 	c.leave("")
 }
 
-// check reads the number: nothing that was acknowledged is missing, and nothing was added twice.
+// check reads the counter and verifies that no acknowledged increment was lost and none was applied twice.
 func (c *counter) check(t *testing.T) {
 	text, err := c.do(t.Context(), [][]string{c.read})
 	require.NoError(t, err)
@@ -140,8 +140,8 @@ func (c *counter) check(t *testing.T) {
 	c.leave("")
 }
 
-// compare looks whether copies of one revision are the same, and returns whether all copies have
-// one revision.
+// compare asserts that replicas at the same revision have the same hash, and reports whether all replicas of each
+// partition are at the same revision.
 func (u *upgrade) compare(ctx context.Context, t *testing.T, admins []*rpc.Client) bool {
 	together := true
 	for p := range uint32(upgradePartitions) {
@@ -188,13 +188,13 @@ func (u *upgrade) keepComparing(t *testing.T) (stop func()) {
 	}
 }
 
-// waitsForAll is how a command is refused that came after the released build: by that build, and by
-// this one beside it.
+// unsupportedCommand matches the rejection of a command that is newer than the released version, by that version or by
+// the current one in a mixed cluster.
 var waitsForAll = regexp.MustCompile(`^\(error\) ERR (unknown command|'\w+' can be used when all nodes run a build that knows it|` +
 	`'\w+' is unavailable until every node runs a version that supports it)`)
 
-// TestARollingUpgradeUnderLoad: nobody has to wait or to know, copies are the same all the time, and
-// new commands are refused until the last node is upgraded.
+// TestRollingUpgradeUnderLoad checks that clients see no errors or long pauses, that replicas never diverge, and that
+// new commands are rejected until the last node is upgraded.
 func TestARollingUpgradeUnderLoad(t *testing.T) {
 	u := startReleased(t, releaseOfFormat1)
 	ctx, stop := context.WithCancel(t.Context())
@@ -205,7 +205,7 @@ func TestARollingUpgradeUnderLoad(t *testing.T) {
 	for i, node := range u.nodes {
 		key := strconv.Itoa(i)
 		c := &counter{command: []string{"INCRBY", "old" + key}, read: []string{"GET", "old" + key}}
-		for j := range u.nodes { // from one node to the next
+		for j := range u.nodes { // fail over to the next node
 			c.addresses = append(c.addresses, u.nodes[(i+j)%len(u.nodes)].RESP)
 		}
 		n := &counter{command: []string{"HINCRBY", "new" + key, "field"}, read: []string{"HGET", "new" + key, "field"}}

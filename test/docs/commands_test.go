@@ -11,21 +11,20 @@ import (
 )
 
 var (
-	// ours finds our programs at the beginning of a command, with what follows.
+	// commandPattern matches a command line that runs a ringkv binary, and captures its arguments.
 	ours = regexp.MustCompile(`^(?:\$ )?(?:bin/)?(kvnode|kvctl|kubectl kv)((?: .*)?)$`)
 	flag = regexp.MustCompile(`(?:^| )(--[a-z][a-z-]*)`)
-	// explained begins what a page says about a command behind it.
+	// trailerPattern matches an explanation, comment or shell operator after a command.
 	explained = regexp.MustCompile(`\s{2,}\S.*$|\s#.*$|\s[|&;>].*$`)
 )
 
-// TestCommandsAndFlagsInPagesExist asks the programs for every command line of ours that
-// a page shows.
+// TestCommandsAndFlagsInPagesExist checks every documented ringkv command line against the binary's help.
 func TestCommandsAndFlagsInPagesExist(t *testing.T) {
 	help := map[string]string{}
 	checked := 0
 	for _, p := range pages(t) {
 		if strings.HasSuffix(p.name, "operate/flags.md") {
-			continue // made from the help itself
+			continue // generated from the help text
 		}
 		for _, b := range p.blocks() {
 			for _, line := range joined(b.lines) {
@@ -50,11 +49,11 @@ func TestCommandsAndFlagsInPagesExist(t *testing.T) {
 	assert.Greater(t, checked, 20, "the pages show flags")
 }
 
-// groups are commands that have commands.
+// commandGroups are the commands that have subcommands.
 var groups = map[string]bool{"backup": true, "user": true, "pki": true, "wal": true}
 
-// subcommand is the first word of kvctl's arguments that is neither a flag nor its value, and
-// the next one if that is a group.
+// subcommand returns the first kvctl argument that is neither a flag nor a flag's value. For a command group it
+// includes the next argument.
 func subcommand(program, rest string) string {
 	if program == "kvnode" {
 		return ""
@@ -68,13 +67,13 @@ func subcommand(program, rest string) string {
 			return words[i]
 		}
 		if !strings.Contains(words[i], "=") {
-			i++ // the flags that come before a command have a value
+			i++ // flags before the command always take a value
 		}
 	}
 	return ""
 }
 
-// joined puts lines together that end with a backslash.
+// joinContinuations joins lines that end with a backslash.
 func joined(lines []string) []string {
 	return strings.Split(strings.ReplaceAll(strings.Join(lines, "\n"), "\\\n", " "), "\n")
 }

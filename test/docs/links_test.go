@@ -14,7 +14,7 @@ import (
 
 var (
 	link = regexp.MustCompile(`\]\(([^)\s]+)\)`)
-	// published matches links to the manual in messages. git grep uses it too, so it must be a valid POSIX expression.
+	// manualURL matches links to the manual in messages. git grep uses it too, so it must be a valid POSIX expression.
 	published = regexp.MustCompile(`https://github\.com/ringkv/ringkv/blob/main/([[:alnum:]_./-]+\.md)(#[[:alnum:]_-]+)?`)
 	notInSlug = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
@@ -41,7 +41,7 @@ func TestLinksInMessagesLeadSomewhere(t *testing.T) {
 	}
 }
 
-// requireTarget checks that a file is there, and the heading in it.
+// requireTarget checks that the linked file exists and contains the anchor, if any.
 func requireTarget(t *testing.T, from, name, anchor string) {
 	t.Helper()
 	path := filepath.Join(root, name)
@@ -53,7 +53,7 @@ func requireTarget(t *testing.T, from, name, anchor string) {
 	assert.Contains(t, anchors(string(b)), anchor, "%s links to %s#%s", from, name, anchor)
 }
 
-// anchors are the names that GitHub gives to the headings of a page.
+// anchors returns the anchors that GitHub generates for the headings of a page.
 func anchors(text string) (out []string) {
 	code := false
 	for line := range strings.Lines(text) {

@@ -1,5 +1,5 @@
-// Package docs holds the manual to its word: links lead somewhere, commands and flags
-// exist, and what a page shows as a terminal session (a block marked console) happens.
+// Package docs tests the documentation: links resolve, commands and flags exist, and terminal sessions (console code
+// blocks) produce the output shown.
 package docs
 
 import (
@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// root is the checkout; programs is the folder with what was built of it.
+// root is the repository root, and binDir the directory of the binaries built from it.
 var root, programs string
 
 func TestMain(m *testing.M) {
@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// page is a page of the manual, by its path from the root.
+// page is a Markdown file, named by its path relative to root.
 type page struct{ name, text string }
 
 // pages returns all pages of the repository.
@@ -47,7 +47,7 @@ func pages(t *testing.T) []page {
 	for name := range strings.FieldsSeq(string(list)) {
 		b, err := os.ReadFile(filepath.Join(root, name))
 		if os.IsNotExist(err) {
-			continue // deleted, and not committed yet
+			continue // deleted but not yet committed
 		}
 		require.NoError(t, err)
 		out = append(out, page{name, string(b)})
@@ -56,13 +56,13 @@ func pages(t *testing.T) []page {
 	return out
 }
 
-// block is a block of code in a page.
+// block is a code block in a page.
 type block struct {
 	language string
 	lines    []string
 }
 
-// blocks returns the fenced and the indented blocks of code.
+// blocks returns the page's fenced and indented code blocks.
 func (p page) blocks() []block {
 	var out []block
 	var fenced, indented *block

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestEveryMetricIsInTheManual compares the names that nodes and operator register with those of the page.
+// TestEveryMetricIsInTheManual compares the metrics that the nodes and the operator register with the documented ones.
 func TestEveryMetricIsInTheManual(t *testing.T) {
 	var served []string
 	for _, of := range []struct{ file, name, prefix string }{

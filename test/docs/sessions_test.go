@@ -20,12 +20,11 @@ import (
 	"github.com/ringkv/ringkv/test/need"
 )
 
-// patience is how long a command of a page, and what it shows, may take.
+// commandTimeout bounds the wait for a documented command and its output.
 const patience = time.Minute
 
-// TestSessionsHappen types the terminal sessions of the pages that can run anywhere, each
-// page in a terminal and a folder of its own. Only the lines shown are compared; "…"
-// stands for any text.
+// TestConsoleSessions replays the console blocks of each page in a separate terminal and directory. Only the lines
+// shown are compared, and "…" matches any text.
 func TestSessionsHappen(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts clusters")
@@ -83,12 +82,12 @@ type session struct {
 	t     *testing.T
 	input io.Writer
 	mu    sync.Mutex
-	seen  strings.Builder // all that the terminal showed; guarded by mu
+	seen  strings.Builder // all terminal output; guarded by mu
 	count int
 }
 
-// open starts a shell in a new folder that has the page's other files. It ends with all
-// that it started.
+// startSession starts a shell in a temporary directory with a copy of the Python files in pageDir. The shell and its
+// children are stopped when the test ends.
 func open(t *testing.T, beside, path string) *session {
 	t.Helper()
 	dir := t.TempDir()
@@ -114,7 +113,7 @@ func open(t *testing.T, beside, path string) *session {
 	require.NoError(t, shell.Start())
 	tty.Close()
 	s := &session{t: t, input: input}
-	closed := make(chan struct{}) // when the last program that had the terminal has ended
+	closed := make(chan struct{}) // closed when the last process using the terminal exits
 	go func() {
 		defer close(closed)
 		buffer := make([]byte, 4096)
@@ -131,7 +130,7 @@ func open(t *testing.T, beside, path string) *session {
 	t.Cleanup(func() {
 		_ = syscall.Kill(-shell.Process.Pid, syscall.SIGTERM)
 		input.Close()
-		// A cluster in the background outlives the shell, and has the ports that the next page wants.
+		// A background cluster outlives the shell and holds ports that the next page needs.
 		select {
 		case <-closed:
 		case <-time.After(patience):
@@ -159,7 +158,7 @@ func (s *session) length() int {
 	return s.seen.Len()
 }
 
-// run types a command and waits until it has ended well and shown the lines, in order.
+// run enters a command and waits until it has succeeded and printed the expected lines in order.
 func (s *session) run(command string, shown []string) {
 	s.t.Helper()
 	began := s.length()

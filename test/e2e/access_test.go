@@ -22,7 +22,7 @@ import (
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )
 
-// guarding is what a new user gets who applies the sample: one password, and nobody else.
+// accessSpecs tests authentication and authorization on the sample cluster, which starts with a single password.
 func guarding() {
 	It("lets nobody in without a password, and a user no further than his rules", Label("access"), func(ctx SpecContext) {
 		stage.Ready(ctx)
@@ -62,9 +62,9 @@ func guarding() {
 		defer stop()
 		status, _ := call(ctx, http.MethodGet, "http://"+address+"/admin/status", "")
 		Expect(status).To(Equal(http.StatusBadRequest))
-		stranger := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}} // it asks who we are, whoever it is
+		stranger := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}} // only the server's check of the client is under test
 		if conn, err := stranger.DialContext(ctx, "tcp", address); err == nil {
-			_, err = conn.Read(make([]byte, 1)) // with TLS 1.3 the refusal comes after the handshake
+			_, err = conn.Read(make([]byte, 1)) // TLS 1.3 reports the rejection after the handshake
 			Expect(err).To(MatchError(ContainSubstring("certificate required")))
 			conn.Close()
 		}
@@ -100,8 +100,8 @@ func guarding() {
 	}, SpecTimeout(6*time.Minute))
 }
 
-// noneShown searches what people see for passwords, in clear, as base64 and as the hash that
-// nodes keep.
+// expectNoPasswordLeak searches logs and API objects for the passwords in plain text, in base64, and as the hashes that
+// nodes store.
 func noneShown(ctx context.Context, passwords ...string) {
 	GinkgoHelper()
 	framework.Say("a search for the passwords")
@@ -129,7 +129,7 @@ func secret(ctx context.Context, name string) *corev1.Secret {
 	return s
 }
 
-// setAccess sets spec.access.mode and waits until it is in force on all nodes.
+// setAccess sets spec.access.mode and waits until all nodes have applied it.
 func setAccess(ctx context.Context, demo *framework.Demo, mode v1alpha1.AccessMode) {
 	GinkgoHelper()
 	framework.Say("spec.access.mode: %s", mode)

@@ -15,7 +15,7 @@ import (
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )
 
-// restoring takes a cluster through the loss of everything but its backups.
+// backupSpecs tests recovery after everything but the backups is lost.
 func restoring() {
 	It("takes everything with it when it is deleted with whenDeleted: Delete, and is back with every acknowledged write", Label("delete", "backup"), func(ctx SpecContext) {
 		Expect(env.S3Image).NotTo(BeEmpty(), "RINGKV_S3_IMAGE is not set: `make e2e` builds it")
@@ -29,7 +29,7 @@ func restoring() {
 				s.Backup = &v1alpha1.BackupSpec{BackupPlace: place, Final: true}
 				s.Storage.WhenDeleted = v1alpha1.Delete
 			})).To(Succeed())
-			framework.Within(ctx, framework.Rebalanced, func(g Gomega) { // one at a time
+			framework.Within(ctx, framework.Rebalanced, func(g Gomega) { // wait for the rolling restart
 				pods, err := demo.Pods(ctx)
 				g.Expect(err).NotTo(HaveOccurred())
 				g.Expect(pods).To(HaveEach(HaveField("Spec.Volumes", ContainElement(HaveField("Name", "backup-credentials")))))
@@ -50,7 +50,7 @@ func restoring() {
 		})
 
 		ledger.UnderLoad(ctx, demo, "13 deleted with its volumes and restored", framework.NoLimit, func() {
-			resume, err := demo.Load.Rest(ctx) // who writes while a cluster is deleted loses that
+			resume, err := demo.Load.Rest(ctx) // writes made during deletion would be lost
 			Expect(err).NotTo(HaveOccurred())
 			lost := demo.Current(ctx).Status.ClusterID
 			framework.Say("delete the KVCluster and its volumes in the foreground, as Argo CD does")
@@ -100,8 +100,8 @@ func oneNode(s *v1alpha1.KVClusterSpec) {
 	s.Nodes, s.ReplicationFactor, s.Storage.WhenDeleted = 1, 1, v1alpha1.Delete
 }
 
-// tryRestore makes the trial restore that the manual recommends, and deletes it in the foreground with retained volumes.
-// It returns the memory limit that the trial's pod had.
+// tryRestore runs the trial restore that the manual recommends, then deletes the trial cluster with foreground
+// propagation and retained volumes. It returns the memory limit of the trial's pod.
 func tryRestore(ctx context.Context, place v1alpha1.BackupPlace) (memory string) {
 	framework.Say("kubectl kv restore --to trial")
 	out, err := env.Kvctl(ctx, "--namespace", framework.Namespace, "restore", "--from", place.URL+"?endpoint="+place.Endpoint,
@@ -124,7 +124,7 @@ func tryRestore(ctx context.Context, place v1alpha1.BackupPlace) (memory string)
 	return pod.Spec.Containers[0].Resources.Limits.Memory().String()
 }
 
-// expectLeft waits until exactly these objects of a deleted KVCluster exist.
+// expectRemainingObjects waits until exactly the given objects of a deleted KVCluster remain.
 func expectLeft(ctx context.Context, demo *framework.Demo, objects ...string) {
 	GinkgoHelper()
 	framework.Within(ctx, framework.Deleted, func(g Gomega) {

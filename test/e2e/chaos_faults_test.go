@@ -15,23 +15,23 @@ import (
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )
 
-// fault is one thing that goes wrong, as the schedule of a round names it.
+// fault is one scheduled fault in a round.
 type fault struct {
 	kind  *kind
-	at    time.Duration // since the round began
+	at    time.Duration // offset from the start of the round
 	lasts time.Duration
-	n     int // which of those that it may hit at that moment, modulo their number
+	n     int // selects the target, modulo the number of candidates
 }
 
-// kind is a kind of fault.
+// faultKind describes how to inject one kind of fault.
 type kind struct {
 	name string
-	// begin makes it happen. end is what mends it when the time is over; nil if it is over
-	// at once, or mends itself.
+	// begin injects the fault. The returned end function undoes it, and is nil if the fault is instantaneous or heals
+	// by itself.
 	begin func(ctx context.Context, c *chaos, f fault) (end func(context.Context) error, err error)
 }
 
-// losing takes data away, and so it begins a round: all is whole then.
+// volumeLoss destroys data, so it comes first in a round, while the cluster is healthy.
 var losing = &kind{"volume lost", onPod(func(ctx context.Context, c *chaos, p *corev1.Pod) error { return loseVolume(ctx, c.demo, p) })}
 
 var kinds = []*kind{
@@ -84,7 +84,7 @@ var kinds = []*kind{
 	}},
 }
 
-// onPod is a fault of one pod that is over at once.
+// onPod builds an instantaneous fault that affects one pod.
 func onPod(hit func(ctx context.Context, c *chaos, p *corev1.Pod) error) func(context.Context, *chaos, fault) (func(context.Context) error, error) {
 	return func(ctx context.Context, c *chaos, f fault) (func(context.Context) error, error) {
 		p, err := c.pod(ctx, f)
@@ -95,7 +95,7 @@ func onPod(hit func(ctx context.Context, c *chaos, p *corev1.Pod) error) func(co
 	}
 }
 
-// onWorkers is a fault of one or several Kubernetes nodes, which come in a random order.
+// onWorkers builds a fault that affects Kubernetes nodes. begin receives the workers in random order.
 func onWorkers(begin func(ctx context.Context, workers []string) (func(context.Context) error, error)) func(context.Context, *chaos, fault) (func(context.Context) error, error) {
 	return func(ctx context.Context, _ *chaos, f fault) (func(context.Context) error, error) {
 		workers, err := env.Workers(ctx)
@@ -117,7 +117,7 @@ func scaled(nodes int) func(context.Context, *chaos, fault) (func(context.Contex
 	}
 }
 
-// pod returns the pod that a fault hits: one whose container runs.
+// pod selects the fault's target among the pods with a running container.
 func (c *chaos) pod(ctx context.Context, f fault) (*corev1.Pod, error) {
 	pods, err := c.demo.Pods(ctx)
 	if err != nil {
@@ -133,8 +133,7 @@ func (c *chaos) pod(ctx context.Context, f fault) (*corev1.Pod, error) {
 	return &pods[f.n%len(pods)], nil
 }
 
-// schedule makes up a round: every kind of fault once, in a random order, the one that
-// takes data away first.
+// schedule generates a round with one fault of each kind: volumeLoss first, then the rest in random order.
 func schedule(seed uint64, round int) []fault {
 	random := rand.New(rand.NewPCG(seed, uint64(round)))
 	between := func(from, to time.Duration) time.Duration { return from + time.Duration(random.Int64N(int64(to-from))) }
@@ -158,11 +157,11 @@ func schedule(seed uint64, round int) []fault {
 	return faults
 }
 
-// faultLimit is how long a fault may take to begin and to end: the pod that it was meant
-// for can be gone, and the Kubernetes node that it is made on paused.
+// faultTimeout bounds the retries to inject or undo a fault, whose target pod may be gone or whose Kubernetes node may
+// be paused.
 const faultLimit = time.Minute
 
-// inject makes a fault happen and ends it.
+// inject injects a fault and undoes it after its duration.
 func (c *chaos) inject(ctx context.Context, f fault) {
 	var end func(context.Context) error
 	if err := insist(ctx, func(ctx context.Context) (err error) {
@@ -176,7 +175,7 @@ func (c *chaos) inject(ctx context.Context, f fault) {
 	c.logf("FAULT %s, for %v", f.kind.name, f.lasts.Round(time.Millisecond))
 	if end != nil {
 		framework.Wait(ctx, f.lasts)
-		// Also when the run is given up: whoever looks into it needs the machines.
+		// Undo the fault even if the run is canceled, so that the cluster can be inspected.
 		if err := insist(context.WithoutCancel(ctx), end); err != nil {
 			c.problem("the fault %q could not be ended: %v", f.kind.name, err)
 		}
@@ -184,7 +183,7 @@ func (c *chaos) inject(ctx context.Context, f fault) {
 	c.load.Outages.Fault(f.kind.name, from, c.now())
 }
 
-// insist tries something until it succeeds or the limit is over.
+// retry calls try until it succeeds or faultTimeout expires.
 func insist(ctx context.Context, try func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, faultLimit)
 	defer cancel()

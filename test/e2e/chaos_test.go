@@ -22,15 +22,14 @@ import (
 
 var chaosTime = flag.Duration("chaos.time", 90*time.Second, "how long rounds of all kinds of faults begin; the last one is finished")
 
-// The KVCluster that everything is done to, as it is wanted after each round.
+// The size of the KVCluster, to which it returns after each round.
 const (
 	chaosNodes = 5
-	// mostNodes is how many it has for a while.
+	// maxChaosNodes is the size during a scale-up fault.
 	mostNodes = chaosNodes + 1
 )
 
-// breakingEverything is test/chaos on Kubernetes: the same clients with their judged
-// histories, and the faults that only Kubernetes has.
+// chaosSpecs runs the clients and history checks of test/chaos against Kubernetes-specific faults.
 func breakingEverything() {
 	It("keeps its promises whatever fails", Label("chaos"), func(ctx SpecContext) {
 		demo := stage.Renew(ctx, partitions, func(s *v1alpha1.KVClusterSpec) {
@@ -57,16 +56,16 @@ func breakingEverything() {
 	}, SpecTimeout(*chaosTime+20*time.Minute))
 }
 
-// chaos is one run.
+// chaos holds the state of one chaos run.
 type chaos struct {
 	demo  *framework.Demo
 	load  *clients.Load
 	seed  uint64
 	began time.Time
-	whole []time.Duration // how long it took after each round
+	whole []time.Duration // one per round
 
 	mu       sync.Mutex
-	problems []string // promises that were broken; guarded by mu
+	problems []string // violated guarantees; guarded by mu
 }
 
 func (c *chaos) now() time.Duration { return time.Since(c.began) }
@@ -75,7 +74,7 @@ func (c *chaos) logf(format string, args ...any) {
 	GinkgoWriter.Printf("%8.2fs  %s\n", c.now().Seconds(), fmt.Sprintf(format, args...))
 }
 
-// problem notes that a promise was broken.
+// problem records a violated guarantee.
 func (c *chaos) problem(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	c.logf("PROBLEM %s", text)
@@ -84,21 +83,21 @@ func (c *chaos) problem(format string, args ...any) {
 	c.problems = append(c.problems, fmt.Sprintf("%.2fs: %s", c.now().Seconds(), text))
 }
 
-// sound tells whether no promise was broken so far.
+// ok reports whether no problem has been recorded.
 func (c *chaos) sound() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.problems) == 0
 }
 
-// expect takes what fails as a problem: what comes after it is to be judged all the same.
+// expect records a failed assertion as a problem, so that later checks still run.
 func (c *chaos) expect(check func()) {
 	if err := InterceptGomegaFailure(check); err != nil {
 		c.problem("%v", err)
 	}
 }
 
-// round makes every kind of fault happen once, and waits until the cluster is whole.
+// round injects each kind of fault once and waits for the cluster to recover.
 func (c *chaos) round(ctx context.Context, number int) {
 	framework.Say("round %d of faults", number)
 	began := time.Now()
@@ -117,11 +116,10 @@ func (c *chaos) round(ctx context.Context, number int) {
 	c.whole = append(c.whole, time.Since(healed).Round(time.Second))
 }
 
-// killed is the exit status of a container whose process got SIGKILL.
+// exitCodeKilled is the exit code of a container killed by SIGKILL.
 const killed = 128 + 9
 
-// expectNoCrash judges how the containers ended that were started again: only faults
-// may end them.
+// expectNoCrash checks that restarted containers were terminated by injected faults and did not crash.
 func (c *chaos) expectNoCrash(ctx context.Context) {
 	pods, err := c.demo.Pods(ctx)
 	if err != nil {
@@ -136,7 +134,7 @@ func (c *chaos) expectNoCrash(ctx context.Context) {
 	}
 }
 
-// finish judges the run and writes its report.
+// finish checks the histories and the final state, and writes the report.
 func (c *chaos) finish(ctx context.Context) {
 	framework.Say("judge the histories")
 	if c.sound() {

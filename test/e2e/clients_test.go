@@ -16,7 +16,7 @@ import (
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )
 
-// connecting is every other way to the data: Redis Cluster, HTTP, kvctl.
+// clientSpecs tests access through Redis Cluster clients, HTTP and kvctl.
 func connecting() {
 	It("serves cluster clients, HTTP and kubectl kv", Label("clients"), func(ctx SpecContext) {
 		demo := stage.Ready(ctx)
@@ -78,14 +78,14 @@ func connecting() {
 		found, _ := env.Kvctl(ctx, "--namespace", framework.Namespace, "--cluster", demo.Name, "doctor")
 		Expect(found).To(ContainSubstring("what to do"), "notes at least")
 		for line := range strings.Lines(found) {
-			if strings.HasPrefix(line, "PROBLEM") { // this machine's disk may be almost full
+			if strings.HasPrefix(line, "PROBLEM") { // the host's disk may be almost full
 				Expect(line).To(ContainSubstring("almost full"), found)
 			}
 		}
 	}, SpecTimeout(4*time.Minute))
 }
 
-// kvctl runs kvctl on the demo and returns what it prints.
+// kvctl runs kvctl against the cluster and returns its output.
 func kvctl(ctx context.Context, demo *framework.Demo, args ...string) string {
 	GinkgoHelper()
 	out, err := env.Kvctl(ctx, append([]string{"--namespace", framework.Namespace, "--cluster", demo.Name}, args...)...)

@@ -73,7 +73,7 @@ func crashing() {
 	}, SpecTimeout(8*time.Minute))
 }
 
-// keep runs a command of kubectl kv, which returns when its work is done.
+// runMaintenance runs a kubectl kv maintenance command, which blocks until the operation completes.
 func keep(ctx context.Context, demo *framework.Demo, args ...string) {
 	framework.Say("kubectl kv %s", strings.Join(args, " "))
 	out, err := env.Kvctl(ctx, append([]string{"--namespace", framework.Namespace, "--cluster", demo.Name}, args...)...)
@@ -124,7 +124,7 @@ func loseVolume(ctx context.Context, demo *framework.Demo, pod *corev1.Pod) erro
 	return client.IgnoreNotFound(env.Client.Delete(ctx, pod, client.GracePeriodSeconds(1)))
 }
 
-// busiest is the pod whose node leads the most partitions.
+// busiestPod returns the pod whose node leads the most partitions.
 func busiest(ctx context.Context, demo *framework.Demo) *corev1.Pod {
 	name := demo.MustLook(ctx).BusiestPod()
 	Expect(name).NotTo(BeEmpty(), "a node that leads")

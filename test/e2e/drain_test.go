@@ -20,8 +20,8 @@ func draining() {
 			_, err := env.Kubectl(ctx, "drain", first, "--ignore-daemonsets", "--delete-emptydir-data", "--timeout="+framework.Drained.Limit.String())
 			Expect(err).NotTo(HaveOccurred())
 
-			// The volume is on the drained worker, so its node stays away until the
-			// worker is back. Meanwhile no other may go.
+			// The volume is on the drained worker, so its node stays down until the worker returns. No other node may
+			// be evicted in the meantime.
 			framework.Say("kubectl drain %s is refused", second)
 			out, err := env.Kubectl(ctx, "drain", second, "--ignore-daemonsets", "--delete-emptydir-data",
 				"--pod-selector=app.kubernetes.io/instance="+demo.Name, "--timeout=10s")
@@ -37,7 +37,7 @@ func draining() {
 	}, SpecTimeout(8*time.Minute))
 }
 
-// workersWithOnePod are two workers that run exactly one node each.
+// workersWithOnePod returns two workers that run exactly one node each.
 func workersWithOnePod(ctx context.Context, demo *framework.Demo) (string, string) {
 	pods, err := demo.Pods(ctx)
 	Expect(err).NotTo(HaveOccurred())

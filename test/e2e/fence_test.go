@@ -11,7 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// fencing checks hack/kind/fence without sending anything beyond the cluster's own Docker network.
+// fenceSpecs checks hack/kind/fence without sending anything beyond the cluster's own Docker network.
 func fencing() {
 	It("runs in a Kubernetes cluster that rejects traffic to the outside", Label("fence"), func(ctx SpecContext) {
 		if os.Getenv("RINGKV_KIND_FENCE") == "off" {

@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )
 
-// installing is the way a user begins: helm install, apply, SET and GET.
+// installSpecs follows a new user's first steps: helm install, apply, SET and GET.
 func installing() {
 	It("is Available a minute after it was applied, and serves through its Service", Label("install"), func(ctx SpecContext) {
 		framework.Say("helm install")

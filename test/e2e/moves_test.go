@@ -8,8 +8,7 @@ import (
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )
 
-// waitForMoves waits until at least one more copy has been made than when it was
-// called, so that what comes next comes in the middle.
+// waitForMoves waits until another replica has been created, so that the caller's next step happens mid-rebalance.
 func waitForMoves(ctx context.Context, demo *framework.Demo) {
 	before, err := demo.Look(ctx)
 	Expect(err).NotTo(HaveOccurred())

@@ -63,13 +63,12 @@ func losingTheOperator() {
 				demo.ExpectShape(ctx)
 				env.WaitForOperator(ctx)
 			}
-			demo.MustScale(ctx, 3) // as the next scenario expects it, if the last event was a growth
+			demo.MustScale(ctx, 3) // restore the size that the next scenario expects
 			demo.WaitRebalanced(ctx, framework.Rebalanced)
 			witness.Stop()
 		})
 	}, SpecTimeout(20*time.Minute))
 }
 
-// scaleEvent is about how long a scale event of one node takes: the random moment
-// is in it.
+// scaleDuration is roughly how long it takes to add or remove one node. Managers are killed at a random time within it.
 const scaleEvent = 12 * time.Second

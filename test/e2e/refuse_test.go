@@ -16,7 +16,7 @@ import (
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )
 
-// wish is one that cannot be granted, with words that its refusal has to have.
+// invalidChange is a spec change that must be rejected with an error containing reason.
 type wish struct {
 	what   string
 	make   func(ctx context.Context, demo *framework.Demo) error
@@ -73,7 +73,7 @@ func refusing() {
 				scale := []string{"--namespace", framework.Namespace, "scale", "statefulset/" + demo.Name, "--replicas=" + step.replicas}
 				_, err := env.Kubectl(ctx, scale...)
 				Expect(err).To(MatchError(ContainSubstring("kubectl scale kvcluster/" + demo.Name)))
-				// Where the API server has no such policy, or somebody has taken it away, it goes through.
+				// Without the admission policy, the request succeeds. Simulate that by impersonating the operator.
 				_, err = env.Kubectl(ctx, append(scale, "--as=system:serviceaccount:"+framework.OperatorNamespace+":ringkv", "--as-group=system:masters")...)
 				Expect(err).NotTo(HaveOccurred())
 				framework.Within(ctx, framework.StatefulSetMended, func(g Gomega) {
@@ -81,7 +81,7 @@ func refusing() {
 					g.Expect(err).NotTo(HaveOccurred())
 					g.Expect(*sts.Spec.Replicas).To(BeEquivalentTo(3), "replicas of the StatefulSet")
 				})
-				// A pod may already have been told to go: it must be back, too.
+				// A pod may already be terminating, so wait for its replacement too.
 				framework.Within(ctx, framework.PodBack, func(g Gomega) {
 					sts, err := demo.StatefulSet(ctx)
 					g.Expect(err).NotTo(HaveOccurred())
@@ -103,8 +103,8 @@ func refusing() {
 	}, SpecTimeout(8*time.Minute))
 }
 
-// refusingLater comes after all scenarios that need a KVCluster without a wish that
-// stays refused: a volume's size can only grow, so this one cannot be taken back.
+// volumeExpansionSpecs must run after all scenarios that need a healthy KVCluster. Volume sizes can only grow, so its
+// unsatisfiable change cannot be reverted.
 func refusingLater() {
 	It("says why volumes cannot grow where their class does not allow it, and goes on", Label("refuse", "grow"), func(ctx SpecContext) {
 		demo := stage.Ready(ctx)
@@ -132,7 +132,7 @@ func refusingLater() {
 	}, SpecTimeout(5*time.Minute))
 }
 
-// nodeIDs are those of the members, by pod.
+// nodeIDs returns the members' node IDs, keyed by pod name.
 func nodeIDs(ctx context.Context, demo *framework.Demo) map[string]string {
 	ids := map[string]string{}
 	for pod, s := range demo.MustLook(ctx).Statuses {

@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )
 
-// movement is how many copies more than needed a scale event may move: I5.
+// maxMoveRatio bounds the replicas moved by a scale event, relative to the minimum (invariant I5).
 const movement = 1.05
 
 func scaling() {

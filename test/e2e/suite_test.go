@@ -1,13 +1,12 @@
-// Package e2e runs ringkv on a real Kubernetes and does to it what happens to
-// databases there, under a load that checks every acknowledged write.
+// Package e2e runs ringkv on a real Kubernetes cluster and subjects it to failures and maintenance operations, under a
+// load that verifies every acknowledged write.
 //
-// `make e2e` starts the kind cluster, builds the image and runs all of it.
-// E2E_ARGS choose a part, by the label that every scenario has:
+// `make e2e` starts the kind cluster, builds the image and runs the whole suite. Use E2E_ARGS to select scenarios by
+// label:
 //
 //	make e2e E2E_ARGS='-ginkgo.label-filter=scale'
 //
-// Random choices come from ginkgo's seed, which is printed at the start and taken
-// back with -ginkgo.seed.
+// Random choices derive from Ginkgo's seed, which is printed at startup and can be set with -ginkgo.seed.
 package e2e
 
 import (
@@ -38,11 +37,11 @@ func TestEndToEnd(t *testing.T) {
 	RunSpecs(t, "ringkv on Kubernetes")
 }
 
-// partitions of the KVClusters of scenarios that cannot take what a user gets who names nothing.
+// partitions is the partition count for scenarios that cannot use the default.
 const partitions = 16
 
-// The scenarios share one KVCluster, one after the other in this order. A failed
-// one does not keep the others from running: they begin with a new KVCluster.
+// The scenarios share one KVCluster and run in this order. After a failure, the remaining ones continue with a new
+// KVCluster.
 var _ = Describe("A KVCluster under load", Ordered, ContinueOnFailure, func() {
 	BeforeAll(func(ctx SpecContext) {
 		var err error
@@ -51,10 +50,10 @@ var _ = Describe("A KVCluster under load", Ordered, ContinueOnFailure, func() {
 		stage = framework.NewStage(env)
 		Expect(os.RemoveAll(env.Artifacts)).To(Succeed())
 		Expect(os.MkdirAll(env.Artifacts, 0o755)).To(Succeed())
-		removeAll(ctx) // what an interrupted run has left
+		removeAll(ctx) // clean up after an interrupted run
 	}, NodeTimeout(5*time.Minute))
 
-	// What failed is left as it is for whoever looks into it; the next run removes it.
+	// After a failure, leave everything in place for debugging. The next run removes it.
 	AfterAll(func(ctx SpecContext) {
 		if stage != nil && !CurrentSpecReport().Failed() {
 			removeAll(ctx)
@@ -90,7 +89,7 @@ var _ = Describe("A KVCluster under load", Ordered, ContinueOnFailure, func() {
 	upgradingNodes()
 })
 
-// removeAll removes everything that the suite makes.
+// removeAll removes everything that the suite creates.
 func removeAll(ctx context.Context) {
 	Expect(env.Mend(ctx)).To(Succeed())
 	env.Uncordon(ctx)

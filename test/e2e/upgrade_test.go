@@ -16,8 +16,7 @@ import (
 func upgrading() {
 	It("restarts no node when the operator is upgraded", Label("upgrade"), func(ctx SpecContext) {
 		demo := stage.Ready(ctx)
-		// The same bytes under another name: for the operator it is another version,
-		// whose default image for nodes is another one too.
+		// Retag the same image. The operator treats it as a new version with a new default node image.
 		repository, tag, _ := strings.Cut(env.Image, ":")
 		next := repository + ":" + tag + "-next"
 		Expect(env.TagImage(ctx, next)).To(Succeed())
@@ -42,7 +41,7 @@ func upgrading() {
 	}, SpecTimeout(6*time.Minute))
 }
 
-// upgradingNodes comes last: it begins with a KVCluster of its own.
+// nodeUpgradeSpecs runs last and creates its own KVCluster.
 func upgradingNodes() {
 	It("upgrades its nodes one at a time from an earlier build with another format, and then gets a password", Label("upgrade", "access"), func(ctx SpecContext) {
 		if env.PreviousImage == "" {
@@ -69,7 +68,7 @@ func upgradingNodes() {
 	}, SpecTimeout(8*time.Minute))
 }
 
-// images are those that the nodes' containers are to run.
+// images returns the container image of each node pod.
 func images(ctx context.Context, demo *framework.Demo) (out []string) {
 	pods, err := demo.Pods(ctx)
 	Expect(err).NotTo(HaveOccurred())
@@ -105,7 +104,7 @@ func deleting() {
 	}, SpecTimeout(8*time.Minute))
 }
 
-// runs says for every node which pod it is, how often that was started and when.
+// containerInstances returns the pod UID, container ID and restart count of every node.
 func runs(ctx context.Context, demo *framework.Demo) map[string]string {
 	pods, err := demo.Pods(ctx)
 	Expect(err).NotTo(HaveOccurred())

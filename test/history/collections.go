@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// reads are the commands that change nothing.
+// reads lists the read-only commands.
 var reads = []string{"GET", "MGET", "LRANGE", "SCARD", "SISMEMBER", "HGET"}
 
-// collections are commands about lists and sets. Either is kept as its elements with commas between
-// them, those of a set in order.
+// collections implements the list and set commands. Both types are stored as comma-separated elements, sorted in the
+// case of a set.
 var collections = map[string]func(s State, command []string) (reply string, next State){
 	"LPUSH": func(s State, c []string) (string, State) {
 		return s.keep(c[1], append([]string{c[2]}, s.elements(c[1])...))
@@ -18,7 +18,7 @@ var collections = map[string]func(s State, command []string) (reply string, next
 	"RPUSH": func(s State, c []string) (string, State) { return s.keep(c[1], append(s.elements(c[1]), c[2])) },
 	"LPOP":  func(s State, c []string) (string, State) { return s.pop(c[1], 0) },
 	"RPOP":  func(s State, c []string) (string, State) { return s.pop(c[1], len(s.elements(c[1]))-1) },
-	"LRANGE": func(s State, c []string) (string, State) { // of the whole list
+	"LRANGE": func(s State, c []string) (string, State) { // always the whole list
 		all := s.elements(c[1])
 		reply := fmt.Sprintf("*%d\r\n", len(all))
 		for _, e := range all {
@@ -53,17 +53,17 @@ var collections = map[string]func(s State, command []string) (reply string, next
 	},
 }
 
-// elements are those of a list or set.
+// elements returns the elements of a list or set.
 func (s State) elements(key string) []string {
 	return strings.FieldsFunc(s.Get(key), func(r rune) bool { return r == ',' })
 }
 
-// keep replaces the elements of a list or set, and returns their number as a reply.
+// setElements replaces the elements of a list or set and returns their number as a reply.
 func (s State) keep(key string, elements []string) (reply string, next State) {
 	return fmt.Sprintf(":%d\r\n", len(elements)), s.Set(key, strings.Join(elements, ","))
 }
 
-// pop takes element number i out, if there is any.
+// pop removes element i unless the list is empty.
 func (s State) pop(key string, i int) (reply string, next State) {
 	all := s.elements(key)
 	if len(all) == 0 {

@@ -1,9 +1,8 @@
-// Package history judges what clients did and saw: whether there is an order of
-// all operations, each at some moment between its call and its return, in which a
-// single copy of the data would have given the same answers.
+// Package history checks client histories for linearizability: whether the operations can be ordered, each at an
+// instant between its call and its return, so that a single copy of the data would have given the same replies.
 //
-// The search is that of porcupine (Wing and Gong 1993, Lowe 2017). This package
-// adds what the commands of ringkv mean.
+// The search is done by porcupine (Wing and Gong 1993, Lowe 2017). This package supplies the model of ringkv's
+// commands.
 package history
 
 import (
@@ -17,41 +16,38 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// Outcome is what is known of an operation after it ended.
+// Outcome is what the client knows about a finished operation.
 type Outcome uint8
 
 // The outcomes.
 const (
-	Answered Outcome = iota // its answer is known
-	Unknown                 // it may have happened or not, or may happen yet
-	Refused                 // it certainly did not happen
+	Answered Outcome = iota // the reply is known
+	Unknown                 // it may have been applied, or may still be
+	Refused                 // it was definitely not applied
 )
 
 func (o Outcome) String() string { return [...]string{"ok", "unknown", "refused"}[o] }
 
-// Operation is one or several commands that a client had executed as one: what
-// they say happens at one moment, or does not happen.
+// Operation is one or more commands that a client ran atomically: they take effect at one instant or not at all.
 type Operation struct {
 	Client   int
 	Commands [][]string
-	// Guard is the value that GuardKey had to have for the commands to be executed,
-	// as the client had seen it before; absent is "". No GuardKey, no such condition.
+	// If GuardKey is set, the commands run only if that key has the value Guard, which the client read earlier. An
+	// empty Guard requires the key to be absent.
 	GuardKey, Guard string
 	Outcome         Outcome
-	// Reply is what was answered: the replies of all commands, one after the other,
-	// as they stand on a RESP2 connection. NotMet if the guard did not hold.
+	// Reply is the concatenated RESP2 replies of all commands, or NotMet if the guard failed.
 	Reply        string
-	Call, Return int64 // nanoseconds; Return has no meaning if the outcome is unknown
-	// Settled is when an operation of unknown outcome had happened at the latest; 0: it may
-	// not have happened, or may happen yet.
+	Call, Return int64 // nanoseconds; Return is ignored if the outcome is unknown
+	// AppliedBy is the time by which an operation with an unknown outcome is known to have taken effect. If 0, it may
+	// take effect at any time or never.
 	Settled int64
-	// Step judges an operation that this package does not know, instead of its commands: it
-	// tells whether the answer fits the state, and returns the state after it. The first
-	// state is State(""). It is for all operations of a history, or for none.
+	// Step, if set, replaces the built-in model. It reports whether the reply is valid in state and returns the next
+	// state. The initial state is State(""). It must be set for all operations of a history or for none.
 	Step func(state any) (fits bool, next any)
 }
 
-// NotMet is the reply to an operation whose guard did not hold.
+// NotMet is the reply to an operation whose guard failed.
 const NotMet = "guard not met"
 
 func (o *Operation) String() string {
@@ -84,7 +80,7 @@ func (o *Operation) Apply(s State) (reply string, next State) {
 	return reply, next
 }
 
-// Writes tells whether the operation changes anything if it happens.
+// Writes reports whether the operation contains a write command.
 func (o *Operation) Writes() bool {
 	return slices.ContainsFunc(o.Commands, func(c []string) bool { return !slices.Contains(reads, c[0]) })
 }
@@ -108,14 +104,14 @@ type Verdict uint8
 const (
 	Linearizable Verdict = iota
 	Illegal
-	Undecided // the search took too long
+	Undecided // the search timed out
 )
 
-// Check judges the operations on keys that no other operation touches. A search
-// that takes longer than timeout is given up.
+// Check checks a history for linearizability. No operation outside the history may touch its keys. A search that
+// exceeds timeout is abandoned.
 //
-// EXEC may take a watched key that is absent for changed, when another one was deleted. That is
-// seldom, so it excuses one operation of a history.
+// EXEC may abort spuriously when the watched key is absent and another key was deleted. This is rare, so one such abort
+// per history is tolerated.
 func Check(operations []*Operation, timeout time.Duration) Verdict {
 	verdict := search(operations, timeout)
 	for i, o := range operations {
@@ -153,8 +149,7 @@ func search(operations []*Operation, timeout time.Duration) Verdict {
 	return Undecided
 }
 
-// Explain returns the end of the shortest beginning of an illegal history that is
-// already illegal, one operation a line.
+// Explain returns the last operations of the shortest illegal prefix of a history, one per line.
 func Explain(operations []*Operation, timeout time.Duration) string {
 	ordered := slices.Clone(operations)
 	slices.SortStableFunc(ordered, func(a, b *Operation) int { return cmp.Compare(a.Call, b.Call) })

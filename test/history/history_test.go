@@ -10,7 +10,7 @@ import (
 
 const patience = time.Minute
 
-// at is an operation of one command between two moments.
+// newOp returns a single-command operation with the given call and return times.
 func at(call, ret int64, reply string, command ...string) *Operation {
 	return &Operation{Commands: [][]string{command}, Reply: reply, Call: call, Return: ret}
 }
@@ -89,7 +89,7 @@ func TestAGuardHoldsAtTheMomentOfTheWrite(t *testing.T) {
 	require.Equal(t, Linearizable, Check([]*Operation{first, between, guarded(NotMet)}, patience))
 }
 
-// TestAnAbsentKeyIsTakenForChangedOnceAtMost: EXEC may err there, but seldom.
+// TestOneSpuriousAbortOnAbsentKeyIsAllowed checks that Check tolerates one spurious EXEC abort, but not two.
 func TestAnAbsentKeyIsTakenForChangedOnceAtMost(t *testing.T) {
 	refused := func(at int64) *Operation {
 		return &Operation{Commands: [][]string{{"SET", "a", "1"}}, GuardKey: "a", Reply: NotMet, Call: at, Return: at + 1}

@@ -6,12 +6,11 @@ import (
 	"strings"
 )
 
-// State is the values of a few keys, in a form that can be compared: "key=value"
-// lines in the order of the keys. Neither may contain a line break, and no value is
-// empty.
+// State is a comparable representation of a few keys and their values: "key=value" lines sorted by key. Keys and values
+// must not contain newlines, and values are never empty.
 type State string
 
-// Get returns the value of key; "" if there is none.
+// Get returns the value of key, or "" if it is absent.
 func (s State) Get(key string) string {
 	for line := range strings.Lines(string(s)) {
 		if k, v, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "="); k == key {
@@ -21,7 +20,7 @@ func (s State) Get(key string) string {
 	return ""
 }
 
-// Set returns s with another value of key; "" removes it.
+// Set returns a copy of s with key set to value. An empty value deletes the key.
 func (s State) Set(key, value string) State {
 	var b strings.Builder
 	line := key + "=" + value + "\n"
@@ -42,7 +41,7 @@ func (s State) Set(key, value string) State {
 	return State(b.String())
 }
 
-// Bulk returns the answer to a GET of a key with that value; "" is none.
+// Bulk returns the GET reply for value. An empty value stands for an absent key.
 func Bulk(value string) string {
 	if value == "" {
 		return "$-1\r\n"
@@ -50,7 +49,7 @@ func Bulk(value string) string {
 	return fmt.Sprintf("$%d\r\n%s\r\n", len(value), value)
 }
 
-// Value returns the value in the answer to a GET; "" if there is none.
+// Value returns the value in a GET reply, or "" if there is none.
 func Value(reply string) string {
 	_, text, found := strings.Cut(reply, "\r\n")
 	if !found || !strings.HasPrefix(reply, "$") {
@@ -59,10 +58,9 @@ func Value(reply string) string {
 	return strings.TrimSuffix(text, "\r\n")
 }
 
-// Execute returns what a command answers, as RESP2, and the state after it. It knows
-// the commands GET, MGET, SET with at most one of the options GET, NX and IFEQ, DEL of
-// one key, COPY with REPLACE, INCRBY, DECRBY, HGET, HINCRBY and APPEND, those of collections.go, and RESTORE with a State, which
-// comes in the place of all that there was; it panics on others.
+// Execute returns a command's RESP2 reply and the resulting state. It supports GET, MGET, SET with at most one of GET,
+// NX and IFEQ, DEL of one key, COPY with REPLACE, INCRBY, DECRBY, HGET, HINCRBY, APPEND, the commands in
+// collections.go, and RESTORE, which replaces the whole state with its argument. It panics on any other command.
 func Execute(s State, command []string) (reply string, next State) {
 	if run := collections[command[0]]; run != nil {
 		return run(s, command)
@@ -83,13 +81,13 @@ func Execute(s State, command []string) (reply string, next State) {
 		}
 		return ":1\r\n", s.Set(command[1], "")
 	case "INCRBY", "DECRBY":
-		n, _ := strconv.Atoi(s.Get(command[1])) // no value counts as 0
+		n, _ := strconv.Atoi(s.Get(command[1])) // an absent key counts as 0
 		by, _ := strconv.Atoi(command[2])
 		if command[0] == "DECRBY" {
 			by = -by
 		}
 		return fmt.Sprintf(":%d\r\n", n+by), s.Set(command[1], strconv.Itoa(n+by))
-	case "HGET": // a field of a hash is kept as a key of its own
+	case "HGET": // a hash field is stored as a separate key
 		return Bulk(s.Get(command[1] + "." + command[2])), s
 	case "HINCRBY":
 		return Execute(s, []string{"INCRBY", command[1] + "." + command[2], command[3]})

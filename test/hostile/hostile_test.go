@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestGarbageOnEveryPort sends random bytes behind what every protocol begins with.
+// TestGarbageOnEveryPort sends each protocol's opening bytes, followed by random data, to every port.
 func TestGarbageOnEveryPort(t *testing.T) {
 	needNode(t)
 	seed := uint64(time.Now().UnixNano())
@@ -39,7 +39,7 @@ func TestGarbageOnEveryPort(t *testing.T) {
 				if err == nil {
 					err = conn.(*net.TCPConn).CloseWrite()
 				}
-				// A node that has seen enough may close at once.
+				// The node may close the connection as soon as it sees invalid input.
 				require.True(t, err == nil || errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.ENOTCONN), "%s: %v", name, err)
 				_, err = io.Copy(io.Discard, conn)
 				require.True(t, err == nil || errors.Is(err, syscall.ECONNRESET), "%s: the connection is not closed: %v", name, err)
@@ -50,7 +50,7 @@ func TestGarbageOnEveryPort(t *testing.T) {
 	requireMemoryBelow(t, before, 256<<20)
 }
 
-// TestHugeLengths announces what never comes, on many connections at a time.
+// TestHugeLengths announces huge payloads on many connections at once and never sends them.
 func TestHugeLengths(t *testing.T) {
 	needNode(t)
 	before := memory(t)
@@ -73,8 +73,7 @@ func TestHugeLengths(t *testing.T) {
 	})
 }
 
-// TestHalvesAndSlowWriters leaves requests unfinished on every port, and writes others
-// byte by byte.
+// TestPartialRequestsAndSlowWriters leaves requests unfinished on every port and sends others one byte at a time.
 func TestHalvesAndSlowWriters(t *testing.T) {
 	needNode(t)
 	before := memory(t)
@@ -108,7 +107,7 @@ func TestHalvesAndSlowWriters(t *testing.T) {
 	requireMemoryBelow(t, before, 256<<20)
 }
 
-// TestSlowReaders asks for eight gigabytes that nobody reads.
+// TestSlowReaders requests 8 GB of replies and never reads them.
 func TestSlowReaders(t *testing.T) {
 	needNode(t)
 	setter := dial(t, victim.RESP)
@@ -125,7 +124,7 @@ func TestSlowReaders(t *testing.T) {
 			_, err = io.WriteString(dial(t, victim.HTTP), strings.Repeat("GET /v1/keys/large HTTP/1.1\r\nHost: x\r\n\r\n", 400))
 			require.NoError(t, err)
 		}
-		// Others are served for a while, in which memory would grow.
+		// Serve another client for a while, to give memory time to grow.
 		for range 2000 {
 			_, err := io.WriteString(setter, "*2\r\n$3\r\nGET\r\n$4\r\nnone\r\n")
 			require.NoError(t, err)
@@ -136,7 +135,7 @@ func TestSlowReaders(t *testing.T) {
 	})
 }
 
-// TestTenThousandIdleConnections: each costs little, and the next client is served.
+// TestTenThousandIdleConnections checks that idle connections use little memory and do not block other clients.
 func TestTenThousandIdleConnections(t *testing.T) {
 	needNode(t)
 	var limit syscall.Rlimit
@@ -158,7 +157,7 @@ func TestTenThousandIdleConnections(t *testing.T) {
 			idle = append(idle, conn)
 		}
 	})
-	// All of them are served, when they ask.
+	// The idle connections must still work.
 	for i, conn := range idle {
 		require.NoError(t, conn.SetDeadline(time.Now().Add(budget)))
 		if i%10 == 0 {

@@ -1,6 +1,5 @@
-// Package hostile treats a real kvnode as no client should: garbage, huge lengths,
-// halves of requests, clients that read or write slowly or not at all, and very many
-// of them. The node must go on serving others, in bounded memory.
+// Package hostile tests a real kvnode against misbehaving clients: garbage, huge lengths, partial requests, slow or
+// stalled readers and writers, and very many connections. The node must keep serving other clients in bounded memory.
 package hostile
 
 import (
@@ -22,16 +21,16 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// budget is the longest that any single wait may take.
+// waitTimeout limits any single wait.
 const budget = time.Minute
 
-// connections is how many a test opens at most.
+// connections is the maximum number of connections that a test opens.
 const connections = 10_000
 
-// victim is the node, as a cluster of its own; nil with -short.
+// target is the node under test, a single-node cluster. It is nil with -short.
 var victim *localcluster.Node
 
-// secure are its ports with TLS.
+// tlsAddrs are the target's TLS addresses.
 var secure localcluster.Addresses
 
 func TestMain(m *testing.M) {
@@ -44,7 +43,7 @@ func TestMain(m *testing.M) {
 	}, func(c *localcluster.Cluster) { victim = &c.Status(context.Background()).Nodes[0] })
 }
 
-// withTLS returns the flags that open the ports with TLS, where a second node would have its own.
+// withTLS returns the flags that enable TLS, on the ports that a second node would use.
 func withTLS(dir string) ([]string, error) {
 	authority, err := certtest.NewAuthority()
 	if err != nil {
@@ -70,15 +69,15 @@ func withTLS(dir string) ([]string, error) {
 	return flags, nil
 }
 
-// needNode skips with -short.
+// needNode skips the test with -short.
 func needNode(t *testing.T) {
 	if victim == nil {
 		t.Skip("needs a kvnode process; -short")
 	}
 }
 
-// whileOthersAreServed runs fn while a well-behaved client sets and gets, and fails
-// the test if that client gets no answer, a wrong one, or none at all meanwhile.
+// withHealthyClient runs fn while a well-behaved client sets and gets a key. It fails the test if that client sees an
+// error or a wrong value, or completes no operation.
 func whileOthersAreServed(t *testing.T, fn func()) {
 	t.Helper()
 	stop, served := make(chan struct{}), make(chan error, 1)
@@ -118,7 +117,7 @@ func whileOthersAreServed(t *testing.T, fn func()) {
 	require.Positive(t, operations, "the client that behaves was served")
 }
 
-// memory returns the bytes of memory that the node holds.
+// residentMemory returns the node's resident memory in bytes.
 func memory(t *testing.T) uint64 {
 	resp, err := http.Get("http://" + victim.Metrics + "/metrics")
 	require.NoError(t, err)
@@ -134,7 +133,7 @@ func memory(t *testing.T) uint64 {
 	return 0
 }
 
-// requireMemoryBelow fails if the node holds much more than before.
+// requireMemoryBelow fails unless the node's resident memory is below before+more.
 func requireMemoryBelow(t *testing.T, before, more uint64) {
 	t.Helper()
 	now := memory(t)
@@ -142,7 +141,7 @@ func requireMemoryBelow(t *testing.T, before, more uint64) {
 	require.Less(t, now, before+more)
 }
 
-// dial opens a connection that the test closes in the end.
+// dial opens a connection that is closed when the test ends.
 func dial(t *testing.T, address string) net.Conn {
 	t.Helper()
 	conn, err := net.DialTimeout("tcp", address, budget)
@@ -152,7 +151,7 @@ func dial(t *testing.T, address string) net.Conn {
 	return conn
 }
 
-// ports are all that the node listens on.
+// ports returns every address that the node listens on, by name.
 func ports() map[string]string {
 	return map[string]string{
 		"RESP": victim.RESP, "cluster": victim.Cluster, "peer": victim.Peer, "HTTP": victim.HTTP, "metrics": victim.Metrics,

@@ -33,7 +33,7 @@ func TestRestoreKeysNamesKeysWhoseEarlierValueHasExpired(t *testing.T) {
 	c := start(t, "--nodes", "1", "--backup", t.TempDir())
 	client := c.redis(fmt.Sprintf("127.0.0.1:%d", c.port))
 	var name string
-	for try, ttl := 0, 300*time.Millisecond; name == ""; try, ttl = try+1, 2*ttl { // until a backup has the key
+	for try, ttl := 0, 300*time.Millisecond; name == ""; try, ttl = try+1, 2*ttl { // until a backup contains the key
 		require.NoError(t, client.Set(t.Context(), "session", "old", ttl).Err())
 		c.must("backup", "now", "--name", fmt.Sprint("try", try))
 		if client.Exists(t.Context(), "session").Val() == 1 {

@@ -23,7 +23,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// cluster is a running kvctl local.
+// cluster is a running `kvctl local` process.
 type cluster struct {
 	t     *testing.T
 	dir   string
@@ -33,7 +33,7 @@ type cluster struct {
 	nodes []node
 }
 
-// node is one of the nodes in the line that says ready.
+// node is a node as listed in the ready line that kvctl prints.
 type node struct {
 	Name, RESP, Peer, Metrics string
 	PID                       int
@@ -47,7 +47,7 @@ func start(t *testing.T, flags ...string) *cluster {
 	return startAt(t, port, flags...)
 }
 
-// startAt is start with a first port that FreePort has given.
+// startAt is like start, but takes a base port obtained from FreePort.
 func startAt(t *testing.T, port int, flags ...string) *cluster {
 	t.Helper()
 	if testing.Short() {
@@ -74,7 +74,7 @@ func (c *cluster) start() {
 	require.NoError(c.t, cmd.Start())
 	c.cmd = cmd
 	c.t.Cleanup(func() {
-		if cmd.ProcessState == nil { // still there: the test has failed
+		if cmd.ProcessState == nil { // still running, so the test failed
 			_ = cmd.Process.Kill()
 			_ = cmd.Wait()
 		}
@@ -100,7 +100,7 @@ func (c *cluster) start() {
 	c.nodes = ready.Nodes
 }
 
-// stop ends the cluster as Ctrl-C does, and checks that it goes in good order.
+// stop interrupts the cluster, like Ctrl-C, and checks that it shuts down cleanly.
 func (c *cluster) stop() {
 	c.t.Helper()
 	pids := c.pids()
@@ -111,7 +111,7 @@ func (c *cluster) stop() {
 	}
 }
 
-// pids are the processes of the nodes right now.
+// pids returns the process IDs of the running nodes.
 func (c *cluster) pids() (pids []int) {
 	for _, n := range c.status().Nodes {
 		if n.PID != 0 {
@@ -142,7 +142,7 @@ func (c *cluster) status() localcluster.Status {
 	return s
 }
 
-// await waits until the status is as it should be.
+// await waits until the cluster status satisfies condition.
 func (c *cluster) await(what string, condition func(localcluster.Status) bool) localcluster.Status {
 	c.t.Helper()
 	var s localcluster.Status
@@ -153,8 +153,8 @@ func (c *cluster) await(what string, condition func(localcluster.Status) bool) l
 	return s
 }
 
-// settled returns a status of when all was as wanted. After a change leaders are
-// evened out, and a partition whose leadership is just being handed over has none.
+// awaitReady waits for a ready status and returns it. Leaders are rebalanced after a change, and a partition is briefly
+// leaderless during a transfer.
 func (c *cluster) settled() localcluster.Status {
 	c.t.Helper()
 	return c.await("all is as wanted", localcluster.Status.Ready)
@@ -167,15 +167,15 @@ func (c *cluster) addresses() (addresses []string) {
 	return addresses
 }
 
-// redis returns a client of one node that never tries again by itself.
+// redis returns a client for one node, with retries disabled.
 func (c *cluster) redis(address string) *redis.Client {
 	client := redis.NewClient(&redis.Options{Addr: address, MaxRetries: -1})
 	c.t.Cleanup(func() { _ = client.Close() })
 	return client
 }
 
-// withLoad fills a checking load and runs it; the function that it returns ends it
-// and checks that every answer was right and nothing is lost.
+// withLoad writes the initial keys and starts a verifying load. The returned function stops the load and checks that
+// every reply was correct and no write was lost.
 func (c *cluster) withLoad() (l *load.Load, end func() load.Stats) {
 	c.t.Helper()
 	l, err := load.New(load.Options{Addresses: c.addresses(), Keys: 2000, Rate: 1000, ReadFraction: 0.5})
@@ -199,21 +199,21 @@ func (c *cluster) withLoad() (l *load.Load, end func() load.Stats) {
 	}
 }
 
-// check reads everything back.
+// verify reads back every key of the load.
 func (c *cluster) check(l *load.Load) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), budget)
 	defer cancel()
 	account := load.NewAccount(l.Stats(), l.Verify(ctx))
 	require.True(c.t, account.OK, "%+v %+v", account.Verification, account.Stats.Violations)
-	// Legal: a forwarded write can overtake one whose sender died. Rare enough to
-	// be worth a look.
+	// Late writes are legal, because a forwarded write can overtake one whose sender died. They are rare enough to be
+	// worth logging.
 	for _, late := range slices.Concat(account.Stats.LateSamples, account.Verification.Samples) {
 		c.t.Logf("%s\n%s", late, strings.Join(late.History, "\n"))
 	}
 }
 
-// printLogs shows what is unusual in the logs.
+// printLogs prints the last non-INFO lines of each log.
 func (c *cluster) printLogs() {
 	logs, err := filepath.Glob(filepath.Join(c.dir, "*", "node.log"))
 	require.NoError(c.t, err)

@@ -20,7 +20,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// program is a process that is not started again by anybody.
+// process is an unsupervised child process.
 type program struct {
 	t    *testing.T
 	name string
@@ -47,15 +47,15 @@ func (p *program) start() {
 	})
 }
 
-// stop ends the program as Docker does.
+// stop sends SIGTERM, as Docker does, and waits for a clean exit.
 func (p *program) stop() {
 	p.t.Helper()
 	require.NoError(p.t, p.cmd.Process.Signal(syscall.SIGTERM))
 	require.NoError(p.t, p.cmd.Wait(), "%s", &p.log)
 }
 
-// composed is the cluster of compose.yaml with processes in place of containers:
-// three nodes, and a coordinator that did not start them.
+// composeCluster mirrors compose.yaml with processes instead of containers: three nodes and a coordinator that does not
+// manage their processes.
 type composed struct {
 	*cluster
 	nodes       []*program
@@ -86,7 +86,7 @@ func newComposed(t *testing.T, nodes int) *composed {
 	return c
 }
 
-// ready waits for the line that says so.
+// awaitCoordinator waits for the coordinator to print its ready line.
 func (c *composed) ready() {
 	c.t.Helper()
 	lines := make(chan string, 1)
@@ -106,7 +106,7 @@ func (c *composed) ready() {
 
 func TestNodesThatSomebodyElseRunsAreCoordinated(t *testing.T) {
 	c := newComposed(t, 4)
-	c.coordinator.start() // in any order
+	c.coordinator.start() // start order does not matter
 	for _, n := range c.nodes[:3] {
 		n.start()
 	}
@@ -116,11 +116,11 @@ func TestNodesThatSomebodyElseRunsAreCoordinated(t *testing.T) {
 	c.must("doctor")
 	require.Contains(t, c.must("top", "--interval", "1ms", "-o", "json"), `"rates": {`, "the nodes say where their metrics are")
 
-	// The coordinator is not needed to serve, and finds all as it was.
+	// Nodes serve without the coordinator, which resumes from its saved state.
 	c.coordinator.stop()
 	redis := c.redis(fmt.Sprintf("127.0.0.1:%d", c.port))
 	require.NoError(t, redis.Set(t.Context(), "pear", "4", 0).Err())
-	for _, n := range c.nodes[:3] { // everything stops, and comes back
+	for _, n := range c.nodes[:3] { // restart the whole cluster
 		n.stop()
 	}
 	for _, n := range c.nodes[:3] {
@@ -153,8 +153,8 @@ func TestNodesThatSomebodyElseRunsAreCoordinated(t *testing.T) {
 	}
 }
 
-// TestComposeStartsWhatItSays checks compose.yaml against the programs: that the
-// parts fit together, and that they know the flags.
+// TestComposeFileIsValid checks that the services in compose.yaml are consistent and that the binaries accept their
+// flags.
 func TestComposeStartsWhatItSays(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs the programs")
@@ -186,7 +186,7 @@ func TestComposeStartsWhatItSays(t *testing.T) {
 			require.False(t, published[local], "port %s is published twice", local)
 			published[local] = true
 		}
-		// The help is printed after all flags were understood.
+		// Help is printed only if all flags parse.
 		words := append([]string{}, service.Command[1:]...)
 		out, err := exec.Command(filepath.Join(binaries, filepath.Base(service.Command[0])), append(words, "--help")...).CombinedOutput()
 		require.NoError(t, err, "%s: %s", name, out)

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestWhatIsDumpedIsRestoredWhole: keys of all types, and lines as builds that knew only strings wrote them.
+// TestDumpRestoreRoundTrip covers keys of several types, and the dump format of versions that supported only strings.
 func TestWhatIsDumpedIsRestoredWhole(t *testing.T) {
 	c := start(t, "--nodes", "1", "--backup", t.TempDir())
 	older := `{"key":"a/b ?","value":"text","version":7,"etag":"\"7\""}
@@ -36,7 +36,7 @@ func TestWhatIsDumpedIsRestoredWhole(t *testing.T) {
 	c.must("redis", "ZADD", "board", "2.5", "ann", "-inf", "bob")
 	require.Regexp(t, `^cart -> \{"key":"cart","type":"hash","length":1,.*"elements":\[\{"name":"apple","value":"3"\}\]\}\n$`, c.must("get", "cart"))
 
-	// Versions are new.
+	// Restored keys get new versions.
 	passing := regexp.MustCompile(`,"version":\d+,"etag":"\\"\d+\\""`)
 	dump := func() []string {
 		lines := strings.Split(passing.ReplaceAllString(c.must("dump"), ""), "\n")
@@ -67,7 +67,7 @@ func TestWhatIsDumpedIsRestoredWhole(t *testing.T) {
 		require.Contains(t, out, says)
 	}
 
-	// The cluster's own backups have the same, for single keys.
+	// Individual keys can also be restored from the cluster's own backups.
 	c.must("redis", "DEL", "new")
 	before = dump()
 	c.must("backup", "now", "--name", "good")

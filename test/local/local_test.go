@@ -15,9 +15,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// maxPause catches what hangs. The promise about the loss of one node is 2 s on a
-// machine with nothing else to do, and is held to by the end-to-end suite; here all
-// packages' tests share the machine.
+// maxPause only detects hangs, because the tests of all packages share the machine. The end-to-end suite enforces the
+// 2s guarantee for the loss of one node.
 const maxPause = 15 * time.Second
 
 func TestEveryNodeServesEveryKey(t *testing.T) {
@@ -39,7 +38,7 @@ func TestEveryNodeServesEveryKey(t *testing.T) {
 		}
 	}
 	require.ErrorIs(t, c.redis(c.nodes[0].RESP).Get(ctx, "none").Err(), redis.Nil)
-	// Followers apply what is committed a moment after the leader.
+	// Followers apply committed entries slightly after the leader.
 	c.await("three copies of every key are counted on three nodes", func(s localcluster.Status) bool {
 		return s.Keys == 100 && !slices.ContainsFunc(s.Nodes, func(n localcluster.Node) bool { return n.Keys != 100 })
 	})
@@ -64,7 +63,7 @@ func TestKilledNodeIsStartedAgainAndNothingIsLost(t *testing.T) {
 }
 
 func TestNoRestartLeavesANodeDownAndTheOthersServe(t *testing.T) {
-	c := start(t, "--no-restart", "--kvnode", kvctl()) // which is a node too, for those who have nothing else
+	c := start(t, "--no-restart", "--kvnode", kvctl()) // the kvctl binary can also run as a node
 	l, end := c.withLoad()
 	victim := c.status().Nodes[0]
 	require.NoError(t, syscall.Kill(victim.PID, syscall.SIGKILL))
@@ -94,13 +93,12 @@ func TestAllProcessesKilledAtOnceLoseNothing(t *testing.T) {
 	l, end := c.withLoad()
 	before := l.Stats().Total.Writes.Succeeded
 	require.Eventually(t, func() bool { return l.Stats().Total.Writes.Succeeded > before+500 }, budget, 10*time.Millisecond)
-	// The supervisor first, so that it starts nothing again: its nodes die with it,
-	// under load.
+	// Kill the supervisor first so that it restarts nothing. Its nodes die with it, under load.
 	pids := c.pids()
 	require.NoError(t, c.cmd.Process.Kill())
 	require.Error(t, c.cmd.Wait())
 	for _, pid := range pids {
-		_ = syscall.Kill(pid, syscall.SIGKILL) // gone already where the kernel does it
+		_ = syscall.Kill(pid, syscall.SIGKILL) // on Linux the kernel has already killed it
 		require.Eventually(t, func() bool { return syscall.Kill(pid, 0) != nil }, budget, time.Millisecond)
 	}
 	c.start()
@@ -147,7 +145,7 @@ func TestClusterGrowsAndShrinksUnderLoad(t *testing.T) {
 		require.Error(t, err, "%v: %s", bad, out)
 	}
 
-	// What was changed is what comes back, whatever the flags say.
+	// On restart, the saved configuration takes precedence over the flags.
 	c.stop()
 	c.start()
 	s = c.status()

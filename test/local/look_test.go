@@ -28,7 +28,7 @@ func TestWatchTellsWhatHappensWhileItHappens(t *testing.T) {
 		t.Helper()
 		require.Eventually(t, func() bool { return strings.Contains(shown.String(), want) }, budget, 20*time.Millisecond, "%s: %s", want, shown)
 	}
-	// What happens before its first look is not told: so something happens until it is.
+	// Events before the watch's first poll are not reported, so kill the node until one is.
 	for done := false; !done; {
 		victim := c.status().Nodes[0]
 		_ = syscall.Kill(victim.PID, syscall.SIGKILL)

@@ -1,5 +1,4 @@
-// Package local tests whole clusters on this machine: the real kvctl with real
-// kvnode processes, from outside.
+// Package local runs black-box tests against local clusters of real kvctl and kvnode processes.
 package local
 
 import (
@@ -12,7 +11,7 @@ import (
 	"time"
 )
 
-// binaries is the folder with the programs under test; empty with -short.
+// binaries is the directory of the binaries under test; empty with -short.
 var binaries string
 
 func TestMain(m *testing.M) {
@@ -42,7 +41,7 @@ func build(dir string) error {
 	return nil
 }
 
-// budget is the longest that any single wait may take.
+// waitTimeout bounds any single wait.
 const budget = time.Minute
 
 func kvctl() string { return filepath.Join(binaries, "kvctl") }

@@ -19,7 +19,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/nodemetrics"
 )
 
-// number finds the number after a prefix, or -1.
+// numberAfter returns the number that follows prefix in text, or -1.
 func number(text, prefix string) int {
 	found := regexp.MustCompile(regexp.QuoteMeta(prefix) + `\s*"?(\d+)`).FindStringSubmatch(text)
 	if found == nil {
@@ -29,7 +29,7 @@ func number(text, prefix string) int {
 	return n
 }
 
-// totals are the number of keys as each tool tells it, by what tells it.
+// keyCounts returns the total key count reported by each tool, keyed by tool.
 func (c *cluster) totals() map[string]int {
 	c.t.Helper()
 	all := map[string]int{}
@@ -47,7 +47,7 @@ func (c *cluster) totals() map[string]int {
 		all["DBSIZE at "+n.Name] = number(ask(n.RESP, "DBSIZE"), "")
 		info := ask(n.RESP, "INFO", "keyspace")
 		all["INFO at "+n.Name] = number(info, "db0:keys=")
-		all["expires at "+n.Name] = 2 * number(info, ",expires=") // every second key does
+		all["expires at "+n.Name] = 2 * number(info, ",expires=") // every second key has a TTL
 		all["DBSIZE on the cluster ports"] += number(ask(n.Cluster, "DBSIZE"), "")
 		all["INFO on the cluster ports"] += max(number(ask(n.Cluster, "INFO"), "db0:keys="), 0)
 		if response, err := http.Get("http://" + n.HTTP + "/v1/size"); err == nil {
@@ -68,7 +68,6 @@ func (c *cluster) totals() map[string]int {
 	return all
 }
 
-// TestAllToolsTellTheSameNumberOfKeys: whatever is shown as a total is the total.
 func TestAllToolsTellTheSameNumberOfKeys(t *testing.T) {
 	c := start(t, "--no-restart")
 	const keys = 1200
@@ -80,7 +79,7 @@ func TestAllToolsTellTheSameNumberOfKeys(t *testing.T) {
 	require.NoError(t, err)
 	agree := func(when string) {
 		t.Helper()
-		// Followers, and figures that are read from nodes, are a moment behind.
+		// Followers and polled statistics lag slightly.
 		for began := time.Now(); ; {
 			wrong := c.totals()
 			maps.DeleteFunc(wrong, func(_ string, n int) bool { return n == keys })

@@ -12,8 +12,8 @@ import (
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
-// TestARunningClusterGoesToTLSAndBack: nodes are restarted one by one, the coordinator requires
-// TLS by itself when all have it, and clients notice nothing but the restarts.
+// TestEnableAndDisablePeerTLSOnline restarts the nodes one by one. The coordinator must require TLS automatically once
+// all nodes support it, and clients must notice only the restarts.
 func TestARunningClusterGoesToTLSAndBack(t *testing.T) {
 	c := newComposed(t, 3)
 	var plain [][]string
@@ -48,7 +48,7 @@ func TestARunningClusterGoesToTLSAndBack(t *testing.T) {
 		c.coordinator.start()
 		c.ready()
 	}
-	awaitPlain := func(status int) { // what nodes answer to who has no certificate
+	awaitPlain := func(status int) { // expected status for a client without a certificate
 		for i := range c.nodes {
 			require.Eventually(t, func() bool {
 				resp, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/admin/status", c.port+10*i+1))

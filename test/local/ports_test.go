@@ -23,10 +23,10 @@ import (
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
-// closedPorts says what each port of a closed node answers to whom: nobody, a wrong password,
-// a user who may only read, the right one, and holders of certificates. PUT and SET want to
-// write. What is posted to /admin is nonsense, so 400 is for who may. A - is not asked: a
-// certificate counts at the peer port alone.
+// securedPorts lists the response of each port of a secured node. The columns are: no credentials, a wrong password, a
+// read-only user, the correct password, and the certificates of another cluster, a node, a viewer and the operator. PUT
+// and SET are writes. The body posted to /admin is invalid, so an authorized caller gets 400. A "-" is skipped, because
+// certificates apply only to the peer port.
 const closedPorts = `
 +0 redis            NOAUTH WRONGPASS NOPERM OK   -   -   -   -
 +4 redis            NOAUTH WRONGPASS NOPERM OK   -   -   -   -
@@ -44,7 +44,7 @@ const closedPorts = `
 +2 GET /metrics     401    401       403    200  -   -   -   -
 +2 GET /debug/pprof/heap 401 401     403    200  -   -   -   -`
 
-// openPorts is the same for a node whose owner never heard of users and certificates.
+// openPorts is the corresponding table for a node without users or certificates.
 const openPorts = `
 +0 redis            OK  OK
 +4 redis            OK  OK
@@ -62,7 +62,7 @@ const openPorts = `
 +2 GET /metrics     200 200
 +2 GET /debug/pprof/heap 200 200`
 
-// caller is somebody with a password, with a certificate, or with neither.
+// caller is a client with a password, a certificate, or neither.
 type caller struct {
 	user, password string
 	identity       *pki.Identity
@@ -103,7 +103,7 @@ func TestEveryPortOfAnOpenNodeAnswersEverybody(t *testing.T) {
 	c.stop()
 }
 
-// everyPort has a single node open all the ports that it can, one after the other from the first one on.
+// allPortFlags returns flags that make a single node listen on every supported port, numbered consecutively from first.
 func everyPort(t *testing.T) (first int, flags []string) {
 	first, err := localcluster.FreePort(1)
 	require.NoError(t, err)
@@ -118,8 +118,8 @@ func everyPort(t *testing.T) (first int, flags []string) {
 	return first, flags
 }
 
-// requirePorts compares a table with what the node answers to the callers of its columns, and
-// the ports in it with those that the process has opened.
+// requirePorts checks the node's responses against table, which has one column per caller. It also checks that the
+// process listens on exactly the table's ports.
 func (c *cluster) requirePorts(table string, callers ...caller) {
 	c.t.Helper()
 	node := c.settled().Nodes[0]
@@ -151,9 +151,10 @@ func (c *cluster) requirePorts(table string, callers ...caller) {
 	}
 }
 
-// ask sends what a row says, such as redis or GET /metrics, and returns how the answer begins.
+// probe sends a row's request, such as redis or GET /metrics, and returns the status code or the first word of the
+// reply.
 func (c caller) ask(t *testing.T, what []string, address string, greeting http.Header) string {
-	anyServer := &tls.Config{InsecureSkipVerify: true} // who it is, is not what is tested
+	anyServer := &tls.Config{InsecureSkipVerify: true} // the server's identity is not under test
 	if len(what) == 1 {
 		return c.redis(t, address, what[0] == "rediss", anyServer)
 	}
@@ -180,7 +181,7 @@ func (c caller) ask(t *testing.T, what []string, address string, greeting http.H
 	return strconv.Itoa(resp.StatusCode)
 }
 
-// redis logs in, if there is a password, and writes; it returns the first word of an error.
+// redis authenticates, if the caller has a password, and writes a key. It returns "OK" or the error code.
 func (c caller) redis(t *testing.T, address string, secure bool, config *tls.Config) string {
 	conn, err := net.DialTimeout("tcp", address, budget)
 	require.NoError(t, err)
@@ -206,7 +207,7 @@ func (c caller) redis(t *testing.T, address string, secure bool, config *tls.Con
 	return "OK"
 }
 
-// listening returns the TCP ports on which a process listens, sorted.
+// listeningPorts returns the sorted TCP ports on which a process listens.
 func listening(t *testing.T, pid int) (ports []int) {
 	files, err := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
 	require.NoError(t, err)

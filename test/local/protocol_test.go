@@ -12,7 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// wire is one RESP2 connection.
+// respConn is a RESP2 connection.
 type wire struct {
 	t    *testing.T
 	conn *respclient.Conn

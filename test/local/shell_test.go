@@ -18,7 +18,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// exitCode runs kvctl and returns what it printed and its exit code.
+// exitCode runs kvctl and returns its output and exit code.
 func (c *cluster) exitCode(stdin string, args ...string) (string, int) {
 	c.t.Helper()
 	cmd := exec.CommandContext(c.t.Context(), kvctl(), append([]string{"--dir", c.dir}, args...)...)
@@ -147,7 +147,7 @@ get never
 	c.stop()
 }
 
-// screen collects what a terminal shows.
+// screen collects terminal output. It is safe for concurrent use.
 type screen struct {
 	mu   sync.Mutex
 	text bytes.Buffer
@@ -175,7 +175,7 @@ func TestTheShellTalksToAPersonAtATerminal(t *testing.T) {
 	ended := make(chan error, 1)
 	shown := new(screen)
 	go func() {
-		_, _ = io.Copy(shown, terminal) // until the shell has ended
+		_, _ = io.Copy(shown, terminal) // until the shell exits
 		ended <- cmd.Wait()
 	}()
 	t.Cleanup(func() { _ = cmd.Process.Kill() })
@@ -189,14 +189,14 @@ func TestTheShellTalksToAPersonAtATerminal(t *testing.T) {
 	}
 	say("", "ringkv> ")
 	say("put apple 123\r", "(leader)")
-	say("get ap\x03", "ringkv> ") // Ctrl-C drops the line
+	say("get ap\x03", "ringkv> ") // Ctrl-C discards the line
 	say("get apple\r", "apple -> 123")
 	say("remo\t", "removenode ")
-	say("n\t\t", "n3")        // the names of nodes
+	say("n\t\t", "n3")        // completes node names
 	say("\x15", "ringkv> ")   // Ctrl-U
-	say("\x1b[A\r", "-> 123") // the last command again
+	say("\x1b[A\r", "-> 123") // up arrow recalls the last command
 	say("help\r", "doctor")
-	for range 2 { // Ctrl-C ends the command, and the shell goes on every time
+	for range 2 { // Ctrl-C cancels only the command, every time
 		say("watch apple\r", "watching")
 		say("\x03", "ringkv> ")
 		say("get apple\r", "apple -> 123")

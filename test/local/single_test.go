@@ -16,7 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// newNode is a kvnode on ports from base on; more are its other flags.
+// newNode returns a kvnode process with ports starting at base and the extra flags in more.
 func newNode(t *testing.T, base int, more ...string) *program {
 	if testing.Short() {
 		t.Skip("needs real processes and some seconds")
@@ -26,8 +26,8 @@ func newNode(t *testing.T, base int, more ...string) *program {
 		"--resp-port", port(0), "--peer-port", port(1), "--metrics-port", port(2), "--http-port", port(3), "--cluster-port", port(4)}, more...)}
 }
 
-// TestANodeAloneIsAStoreThatGrows: kvnode without a folder or a coordinator takes writes at
-// once, and kvctl coordinate goes on with its record, adds a node and keeps the data.
+// TestStandaloneNodeGrowsIntoCluster checks that kvnode accepts writes without --dir or a coordinator, and that kvctl
+// coordinate can then adopt its state and add a node without losing data.
 func TestANodeAloneIsAStoreThatGrows(t *testing.T) {
 	base, err := localcluster.FreePort(2)
 	require.NoError(t, err)
@@ -61,7 +61,7 @@ func TestANodeAloneIsAStoreThatGrows(t *testing.T) {
 	require.Equal(t, "apple -> 123\n", c.must("get", "apple"))
 
 	alone.stop()
-	alone.start() // its cluster has grown: it founds nothing and is who it was
+	alone.start() // it must rejoin with its old identity, not bootstrap a new cluster
 	c.await("both are there", localcluster.Status.Ready)
 	require.Equal(t, "apple -> 123\n", c.must("get", "apple"))
 	coordinator.stop()

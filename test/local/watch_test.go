@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// keyWatcher is a `kvctl watch -o json` of keys that runs.
+// keyWatcher is a running `kvctl watch -o json` process that watches keys.
 type keyWatcher struct {
 	t     *testing.T
 	cmd   *exec.Cmd
@@ -41,16 +41,15 @@ func (w *keyWatcher) next() (change keyChange) {
 	return change
 }
 
-// end is Ctrl-C.
+// stop interrupts the process, like Ctrl-C, and waits for it to exit.
 func (w *keyWatcher) end() {
 	require.NoError(w.t, w.cmd.Process.Signal(os.Interrupt))
 	require.NoError(w.t, w.cmd.Wait())
 }
 
-// TestAWatchOfKeysMissesNothingWhileNodesEnd counts in one key while every node ends
-// once.
+// TestKeyWatchSurvivesNodeCrashes writes increasing values to one key while each node is killed in turn.
 func TestAWatchOfKeysMissesNothingWhileNodesEnd(t *testing.T) {
-	const prefix, key, end = "{w}", "{w}counter", "{w}end" // of one partition: in order
+	const prefix, key, end = "{w}", "{w}counter", "{w}end" // same partition, so events are ordered
 	c := start(t)
 	watcher := c.watchKeys("--prefix", prefix)
 	var nodes []*redis.Client
@@ -65,7 +64,7 @@ func TestAWatchOfKeysMissesNothingWhileNodesEnd(t *testing.T) {
 		require.Eventually(t, func() bool {
 			n++
 			value := strconv.Itoa(n)
-			if nodes[n%3].Set(t.Context(), key, value, 0).Err() == nil { // else it may be there or not, now or later
+			if nodes[n%3].Set(t.Context(), key, value, 0).Err() == nil { // on error the outcome is unknown
 				acknowledged = append(acknowledged, value)
 			}
 			s := c.status()

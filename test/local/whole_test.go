@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestWhatIsMadeForOneRedisRunsInDatabase0: with keys that have nothing in common, from any node, and with clients of
-// Redis Cluster as well.
+// TestSinglePartitionDatabaseBehavesLikeStandaloneRedis runs multi-key commands on unrelated keys, through every node
+// and through a Redis Cluster client.
 func TestWhatIsMadeForOneRedisRunsInDatabase0(t *testing.T) {
 	c := start(t, "--databases", "Whole", "--partitions", "8")
 	ctx := t.Context()
@@ -33,7 +33,7 @@ func TestWhatIsMadeForOneRedisRunsInDatabase0(t *testing.T) {
 			require.Equal(t, 6, sum)
 			require.NoError(t, client.Rename(ctx, "sum:6", "sum").Err())
 			together := client.TxPipelined
-			if client == cluster { // this library refuses keys of several slots by itself
+			if client == cluster { // go-redis rejects cross-slot transactions client-side
 				together = client.Pipelined
 			}
 			replies, err := together(ctx, func(p redis.Pipeliner) error {
@@ -47,7 +47,7 @@ func TestWhatIsMadeForOneRedisRunsInDatabase0(t *testing.T) {
 			taken, err := client.BRPop(ctx, time.Second, "queue:1", "queue:2", "queue:3").Result()
 			require.NoError(t, err)
 			require.Equal(t, []string{"queue:2", "job"}, taken)
-			for _, n := range []int{4, 5} { // the second time it is where the scan ends
+			for _, n := range []int{4, 5} { // the second count includes "more"
 				size, err := one.DBSize(ctx).Result()
 				require.NoError(t, err)
 				require.EqualValues(t, n, size)
@@ -67,7 +67,7 @@ func TestWhatIsMadeForOneRedisRunsInDatabase0(t *testing.T) {
 	require.Zero(t, one.DBSize(ctx).Val())
 }
 
-// cluster returns the address of a node for clients of Redis Cluster.
+// clusterAddress returns a node's address for Redis Cluster clients.
 func (c *cluster) cluster(node int) string {
 	host, port, err := net.SplitHostPort(c.addresses()[node])
 	require.NoError(c.t, err)

@@ -13,12 +13,12 @@ import (
 	"github.com/ringkv/ringkv/test/history"
 )
 
-// searchBudget is how many steps the search may try for one history: about a second. It is a count and not a timeout, so
-// that a simulated run always comes to the same verdict.
+// searchBudget is the number of steps that the search may try for one history, about a second's worth. It is a count
+// rather than a timeout so that a simulated run always reaches the same verdict.
 const searchBudget = 400_000
 
-// Check checks the history of the key set and adds it to the summary. The error explains a broken promise. No request
-// on the set may be open.
+// Check checks the history of the key set and adds it to the summary. The error explains any violation. No request on
+// the set may be in flight.
 func (s *KeySet) Check(rules Rules, summary *Summary) error {
 	summary.count(s.operations)
 	for _, o := range s.operations {
@@ -43,7 +43,7 @@ func (s *KeySet) Check(rules Rules, summary *Summary) error {
 	return fmt.Errorf("the history is not strictly serializable\n%s", ordered.explain())
 }
 
-// isRefusal reports whether an error is one that the manual names for a command that was not executed.
+// isRefusal reports whether reply is a documented error for a command that was not executed.
 func isRefusal(reply string) bool {
 	reply = strings.TrimPrefix(reply, "-EXECABORT Transaction discarded because of: ")
 	code, _, _ := strings.Cut(strings.TrimPrefix(reply, "-"), " ")
@@ -61,7 +61,7 @@ type search struct {
 
 // prefix is a valid order of some of the steps.
 type prefix struct {
-	states   []state // that it may have led to
+	states   []state // the states that it may lead to
 	placed   big.Int // a bit for each step
 	answered int     // how many of its steps have a known outcome
 	last     *step
@@ -105,8 +105,8 @@ func (s *search) run() history.Verdict {
 	return history.Illegal
 }
 
-// deadline is when the step has taken effect at the latest. One of unknown outcome may come after all others, which is
-// the same as never.
+// deadline returns the latest time at which the step can take effect. A step with an unknown outcome may be ordered
+// after all others, which is equivalent to never taking effect.
 func (s *step) deadline() int64 {
 	if s.op.outcome != history.Answered {
 		return math.MaxInt64

@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/test/history"
 )
 
-// op is an answered operation. Commands are separated by semicolons; several make a MULTI.
+// op returns a completed operation. Commands are separated by semicolons; several form a MULTI.
 func op(client int, sent, answered time.Duration, commands, reply string) *operation {
 	o := &operation{client: client, sent: sent, answered: answered, reply: reply, multi: strings.Contains(commands, ";")}
 	for command := range strings.SplitSeq(commands, ";") {
@@ -52,7 +52,7 @@ func TestCheckTellsValidHistoriesFromBrokenOnes(t *testing.T) {
 	const broken = "not strictly serializable"
 	for name, c := range map[string]struct {
 		history []*operation
-		want    string // in the error
+		want    string // substring of the error; "" for none
 	}{
 		"lost update": {[]*operation{op(0, 1, 2, "DECRBY k:3 -1", "1"), op(1, 1, 2, "DECRBY k:3 -2", "2")}, broken},
 		"stale read":  {[]*operation{op(0, 1, 2, "SET k:0 v", "OK"), op(1, 3, 4, "GET k:0", "nil")}, "the model answers v"},

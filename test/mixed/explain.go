@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/test/history"
 )
 
-// ending returns the last n steps of the longest valid order, and the steps that time allows to come next.
+// ending returns the last n steps of the longest valid order, and the steps that real-time order allows next.
 func (s *search) ending(n int) (last, stuck []*step) {
 	for p := s.furthest; p.last != nil && len(last) < n; p = p.before {
 		last = append(last, p.last)
@@ -46,8 +46,9 @@ func (s *search) explain() string {
 	return strings.Join(lines, "\n")
 }
 
-// explainOrder explains a history that is valid only if pipelines may be reordered. Near the place where the search got
-// stuck, it waives the order of one pair of commands after the other, and keeps the pairs that the failure depends on.
+// explainOrder explains a history that is valid only if pipelines may be reordered. Near the point where the search got
+// stuck, it drops the ordering constraints one pair of commands at a time, and reports the pairs that the failure
+// depends on.
 func (s *search) explainOrder() string {
 	const window = 30 // steps
 	type pair struct{ first, second *operation }

@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// profile is the mix of one key set. Each set leaves some features out and stresses others, which finds more than one
-// even mix does (Groce and others, "Swarm testing", 2012).
+// profile is the operation mix of one key set. Each set omits some features and stresses others, which finds more bugs
+// than a uniform mix (Groce et al., "Swarm testing", 2012).
 type profile struct {
 	keys []int // the indexes of the keys in use
 	// Percentages.
@@ -32,7 +32,7 @@ func newProfile(random *rand.Rand) profile {
 	return p
 }
 
-// generator draws one request.
+// generator generates one random request.
 type generator struct {
 	set    *KeySet
 	client int
@@ -83,7 +83,7 @@ func (g *generator) request() [][]*operation {
 	return [][]*operation{pipeline}
 }
 
-// watchedTransaction is WATCH and a read, and when those are answered, a MULTI.
+// watchedTransaction returns two pipelines: WATCH and a read, followed by a MULTI.
 func (g *generator) watchedTransaction() [][]*operation {
 	command := []string{"WATCH", g.key()}
 	if other := g.key(); other != command[1] && g.chance(50) {
@@ -126,7 +126,7 @@ func (g *generator) transaction() *operation {
 	return o
 }
 
-// script declares all, some or none of its keys, and sometimes one that it does not use.
+// script returns a script that declares all, some or none of its keys, and sometimes a key that it does not use.
 func (g *generator) script(readOnly bool) *call {
 	c := &call{script: &script{readOnly: readOnly && g.chance(70)}}
 	for range 1 + g.random.IntN(3) {
@@ -179,7 +179,7 @@ func (g *generator) command(read, mayBlock bool) []string {
 
 func (g *generator) member() string { return string('a' + rune(g.random.IntN(5))) }
 
-// readAll returns the command that tells most about a key.
+// readAll returns the command that reveals the most about a key.
 func readAll(t keyType, key string) []string {
 	switch t {
 	case listKey:

@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/test/history"
 )
 
-// keyType is what a key holds. A key never changes its type.
+// keyType is the type of a key's value. A key never changes its type.
 type keyType string
 
 const (
@@ -29,7 +29,8 @@ var keyTypes = [keyCount]keyType{stringKey, stringKey, stringKey, counterKey, co
 func isKey(word string) bool { return strings.Contains(word, ":") }
 func indexOf(key string) int { return int(key[len(key)-1] - '0') }
 
-// A key set is retired after this many operations, or writes of unknown outcome: each of those multiplies the search.
+// A key set is retired after maxOperations operations or maxUnknown writes with an unknown outcome, each of which
+// multiplies the search space.
 const (
 	maxOperations = 150
 	maxUnknown    = 2
@@ -88,18 +89,20 @@ func (s *KeySet) full() bool {
 	return len(s.operations) >= maxOperations || s.unknown >= maxUnknown
 }
 
-// Clients is how many clients a workload is meant for. They are numbered from 0, and each has one request open at a time.
+// Clients is the number of clients of a workload. They are numbered from 0, and each has one request in flight at a
+// time.
 const Clients = 5
 
-// Workload hands out requests on its current key set. The zero value is ready, and it is safe for concurrent use.
+// Workload generates requests on its current key set. The zero value is ready to use, and it is safe for concurrent
+// use.
 type Workload struct {
 	mu     sync.Mutex
 	sets   []*KeySet // the last one is current
-	made   int       // key sets
+	made   int       // key sets created so far
 	serial int       // makes written values unique
 }
 
-// Next draws a client's next request.
+// Next generates a client's next request.
 func (w *Workload) Next(client int, random *rand.Rand) *Request {
 	w.mu.Lock()
 	defer w.mu.Unlock()

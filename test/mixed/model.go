@@ -42,7 +42,7 @@ func ttlOf(millis string) ttl {
 	return shortTTL
 }
 
-// Replies in the form that render gives them.
+// Replies as formatted by render.
 const (
 	replyOK        = "OK"
 	replyNil       = "nil"
@@ -71,7 +71,7 @@ func (e *entry) get() string {
 
 func (e *entry) elements() []string { return strings.Fields(e.value) }
 
-// replace gives the key the contents of another entry. Its watchers are settled when the whole operation is done.
+// replace overwrites e with another entry. It keeps the watchers, which are updated after the whole operation.
 func (e *entry) replace(with entry) {
 	with.watchers = e.watchers
 	*e = with
@@ -97,7 +97,7 @@ func (s *state) run(c *call) string {
 	replies := make([]string, len(c.commands))
 	for i, command := range c.commands {
 		if replies[i] = s.execute(command); strings.HasPrefix(replies[i], "-") {
-			return replies[i] // the script ends, and what it wrote stays
+			return replies[i] // the script aborts, but its earlier writes remain
 		}
 	}
 	return array(replies...)
@@ -305,7 +305,7 @@ func (e *entry) remove(member string) bool {
 	return found
 }
 
-// streamCommand knows streams whose entries have the IDs 1-0, 1-1 and so on, and one consumer group.
+// streamCommand models streams with the entry IDs 1-0, 1-1 and so on, and one consumer group.
 func (s *state) streamCommand(c []string) (reply string, known bool) {
 	switch c[0] {
 	case "XADD": // key 1-* f value

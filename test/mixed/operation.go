@@ -11,16 +11,16 @@ import (
 	"github.com/ringkv/ringkv/test/history"
 )
 
-// operation is what takes effect at one instant: a command, a script, or a MULTI of those.
+// operation is a unit that takes effect atomically: a command, a script, or a MULTI of commands and scripts.
 type operation struct {
 	client int
 	calls  []*call
 	multi  bool
 	watch  *operation   // the WATCH that guards this MULTI, if any
-	after  []*operation // those before it in its pipeline
+	after  []*operation // earlier operations in its pipeline
 
 	outcome        history.Outcome
-	reply          string   // as render gives it, or the whole text of an error that the model does not have
+	reply          string   // as formatted by render; the full text of an unmodeled error
 	elements       []string // of an array reply
 	sent, answered time.Duration
 }
@@ -154,7 +154,8 @@ func blocks(command []string) bool {
 	return len(command) > 0 && (command[0] == "BLPOP" || command[0] == "BLMOVE" || slices.Contains(command, "BLOCK"))
 }
 
-// settle records the reply. Any error but UNKNOWNRESULT and modelErrors promises that nothing happened.
+// complete records the reply. Any error other than UNKNOWNRESULT and modelErrors guarantees that the operation had no
+// effect.
 func (o *operation) settle(now time.Duration, r *respclient.Reply) {
 	o.answered, o.reply, o.outcome = now, render(r), history.Answered
 	for i := range r.Elements {
@@ -171,8 +172,8 @@ func (o *operation) settle(now time.Duration, r *respclient.Reply) {
 
 var modelErrors = []string{errorNoSuchKey, errorNoGroup, errorBusyGroup}
 
-// render turns a reply into the text that the model is compared with. It drops the differences that a script's
-// conversion of replies makes.
+// render formats a reply for comparison with the model. It hides the differences introduced by a script's reply
+// conversion.
 func render(r *respclient.Reply) string {
 	switch {
 	case r.Null:

@@ -34,7 +34,7 @@ func (r *Request) Send(now time.Duration) (pipeline []byte) {
 	return pipeline
 }
 
-// Receive takes the next reply, and reports whether the pipeline has more to come.
+// Receive records the next reply and reports whether the pipeline has more to come.
 func (r *Request) Receive(now time.Duration, reply *respclient.Reply) (more bool) {
 	if o := r.awaited[0]; o != nil {
 		o.settle(now, reply)
@@ -43,8 +43,8 @@ func (r *Request) Receive(now time.Duration, reply *respclient.Reply) (more bool
 	return len(r.awaited) > 0
 }
 
-// Close adds what was sent to the history, and reports whether all of it was answered without a refusal. Operations
-// without a reply have an unknown outcome: the caller must not use their connection again.
+// Close adds the sent operations to the history and reports whether the whole request completed without a rejection.
+// Operations without a reply have an unknown outcome, and the caller must not reuse their connection.
 func (r *Request) Close() (answered bool) {
 	r.set.record(r.sent)
 	for _, o := range r.sent {

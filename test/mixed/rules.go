@@ -6,18 +6,18 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// orderAcrossPartitions says whether ringkv promises the order of a pipeline between all its commands, as Redis does.
-// So far it does when all keys of two commands are in one partition, and when they declare the same key and one of
-// them writes.
+// orderAcrossPartitions is whether ringkv guarantees pipeline order between any two commands, as Redis does. Currently
+// it does so only if all keys of both commands are in one partition, or if they declare the same key and one of them
+// writes.
 const orderAcrossPartitions = false
 
-// Rules say what the system under test promises. The zero value fits any ringkv cluster.
+// Rules are the guarantees of the system under test. The zero value holds for any ringkv cluster.
 type Rules struct {
-	// Partition returns the partition of a key at the end of the run. Partitions only split, so keys that are together
-	// then have always been. If nil, only keys of one slot are known to be together.
+	// Partition returns the partition of a key at the end of the run. Partitions only split, so keys that share a
+	// partition then have always shared one. If nil, only keys in the same slot are known to share a partition.
 	Partition func(key string) uint32
-	// ExpiryIsFinal forbids that a key which one operation saw expired is there for a later one. It cannot hold where
-	// the clocks of nodes differ, and the partitions of a transaction each judge expiry at their own time.
+	// ExpiryIsFinal forbids a key from reappearing after an operation has seen it expired. This cannot hold if node
+	// clocks differ and each partition of a transaction evaluates expiry at its own time.
 	ExpiryIsFinal bool
 }
 

@@ -26,7 +26,7 @@ var (
 	port   = flag.Int("port", 0, "the first port to use; 0 finds free ones")
 )
 
-// TestRedisFitsTheModel guards against false alarms: whatever the model rejects, Redis does not do.
+// TestRedisFitsTheModel guards against false alarms by checking that the model accepts the behavior of a real Redis.
 func TestRedisFitsTheModel(t *testing.T) {
 	program := need.Program(t, "redis-server", "redis-server")
 	at := localcluster.AddressesOf(basePort(t, 1), 0)
@@ -95,7 +95,8 @@ func startCluster(t *testing.T, o localcluster.Options) (nodes []localcluster.Ad
 	return nodes
 }
 
-// run keeps the servers under load until enough operations of every kind are checked, and the least time has passed.
+// run keeps the servers under load until enough operations of every kind have been checked and the minimum duration has
+// elapsed.
 func run(t *testing.T, least time.Duration, nodes []localcluster.Addresses, rules mixed.Rules) {
 	const enough = 3000
 	began := time.Now()

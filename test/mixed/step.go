@@ -6,14 +6,14 @@ import (
 	"github.com/ringkv/ringkv/test/history"
 )
 
-// step is an operation, or the part of one that is atomic, as the search places it in an order.
+// step is the unit that the search orders: an operation, or an atomic part of one.
 type step struct {
 	id      int
 	op      *operation
-	choices [][]*call // what it executes: one of these
+	choices [][]*call // it executes exactly one of these
 	reply   string
 	keys    []int // the indexes of the keys that it touches
-	after   []int // the steps that its connection's order puts before it
+	after   []int // the steps that must precede it in connection order
 
 	watches bool     // it is a WATCH of its one key
 	guards  []string // watched keys that must not have changed
@@ -32,7 +32,7 @@ func stepsOf(operations []*operation, ordered func(a, b *operation) bool) []*ste
 	for _, o := range operations {
 		var after []int
 		for _, earlier := range o.after {
-			if earlier.outcome == history.Answered && ordered(earlier, o) { // one of unknown outcome may still be in flight
+			if earlier.outcome == history.Answered && ordered(earlier, o) { // an unknown one may still be in flight
 				after = append(after, parts[earlier]...)
 			}
 		}
@@ -95,7 +95,7 @@ func split(o *operation, guarding map[*operation]bool) (steps []*step) {
 	return steps
 }
 
-// replyChanged stands for the reply of a transaction that had to abort.
+// replyChanged is the model's reply for a transaction that must abort.
 const replyChanged = "nil, because a watched key has changed"
 
 // results yields every reply and state that the step can lead to. There are several when keys may have expired.

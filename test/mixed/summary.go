@@ -17,7 +17,7 @@ type Summary struct {
 	features [len(features)]int
 }
 
-// features are what a run of some length must have exercised, with an answer that shows that it worked.
+// features lists what a sufficiently long run must have exercised successfully.
 var features = [...]struct {
 	name string
 	used func(o *operation) bool

@@ -33,7 +33,7 @@ func Python(t testing.TB, module, debianPackage string) string {
 	return ""
 }
 
-// Missing ends a test that lacks something. The message says what to install.
+// Missing skips a test whose dependency is missing, or fails it in CI. The message should say what to install.
 func Missing(t testing.TB, format string, args ...any) {
 	t.Helper()
 	message := fmt.Sprintf(format, args...)

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// recorder notes how a test was ended.
+// recorder records how a test ended.
 type recorder struct {
 	testing.TB
 	outcome string

@@ -11,10 +11,10 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// requestTimeout is generous: the load saturates the machine, and is not about speed.
+// requestTimeout is generous because the load saturates the machine and latency is not under test.
 const requestTimeout = time.Minute
 
-// client is one connection, which is opened when it is needed.
+// client is one lazily opened connection.
 type client struct {
 	load    *Load
 	address string
@@ -23,11 +23,11 @@ type client struct {
 	reply   respclient.Reply
 }
 
-// result is what the replies to a pipeline came to. Each field is the first of its kind, or empty.
+// result summarizes the replies to a pipeline. Each field holds the first occurrence, or "".
 type result struct {
 	transient string // an error that an election or an overloaded machine explains
 	refusal   string // any other error
-	damaged   string // a key whose value is missing or not its own
+	damaged   string // a key whose value is missing or wrong
 }
 
 // do sends a pipeline and reads all its replies.
@@ -43,7 +43,7 @@ func (c *client) do(ctx context.Context, commands [][]string) (r result, err err
 		}
 	}
 	c.out = c.out[:0]
-	var keys []string // whose values the next replies have
+	var keys []string // the keys whose values are expected next
 	for _, command := range commands {
 		c.out = respclient.AppendCommand(c.out, command...)
 	}
@@ -76,7 +76,7 @@ func (c *client) do(ctx context.Context, commands [][]string) (r result, err err
 	return r, nil
 }
 
-// take counts a reply. If there are keys, it should be the value of the first one.
+// recordReply counts a reply. If keys is not empty, the reply must be the value of keys[0].
 func (c *client) take(r *result, reply *respclient.Reply, keys []string) {
 	if reply.Kind == respclient.Failure {
 		text := strings.TrimPrefix(string(reply.Text), "EXECABORT Transaction discarded because of: ")
@@ -97,7 +97,7 @@ func (c *client) take(r *result, reply *respclient.Reply, keys []string) {
 
 func (c *client) close() {
 	if c.conn != nil {
-		_ = c.conn.Close() // nothing more is expected of it
+		_ = c.conn.Close() // it is being discarded
 		c.conn = nil
 	}
 }

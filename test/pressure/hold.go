@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// activity is a kind of client. None adds more than a few percent to the live data, so none may be refused.
+// activity is a kind of client. None adds more than a few percent to the live data, so no request may be rejected.
 type activity struct {
 	name string
 	next func(l *Load, random *rand.Rand) [][]string
@@ -62,7 +62,8 @@ func (l *Load) reads(random *rand.Rand, way, n int) (commands [][]string) {
 	return commands
 }
 
-// Overwrite overwrites keys for d. On a slow machine it continues until it has left half as much garbage as there is data.
+// Overwrite overwrites keys for d. On a slow machine it continues until it has produced garbage equal to half the live
+// data.
 func (l *Load) Overwrite(ctx context.Context, d time.Duration) { l.hold(ctx, d, l.live/2, overwrites) }
 
 // Strain adds expiring keys and large replies to the overwrites, for d.
@@ -70,12 +71,13 @@ func (l *Load) Strain(ctx context.Context, d time.Duration) {
 	l.hold(ctx, d, 0, overwrites, expiry, largeReplies)
 }
 
-// hold runs a client of each activity on each node, for d and until so many bytes are written. Nothing may be refused.
+// sustain runs one client per activity and node until d has elapsed and the given number of bytes is written. No
+// request may be rejected.
 func (l *Load) hold(ctx context.Context, d time.Duration, bytes int64, activities ...activity) {
 	succeeded, transient := l.succeeded.Load(), l.transient.Load()
 	var all sync.WaitGroup
 	end, enough := time.Now().Add(d), l.written.Load()+bytes
-	var stopped atomic.Bool // by a problem
+	var stopped atomic.Bool // set when a problem is found
 	for _, address := range l.cluster.Addresses {
 		for _, a := range activities {
 			all.Go(func() {
@@ -94,14 +96,15 @@ func (l *Load) hold(ctx context.Context, d time.Duration, bytes int64, activitie
 		}
 	}
 	all.Wait()
-	// A cluster that lets writes time out has refused them, too.
+	// Timing out many requests is as bad as rejecting them.
 	if succeeded, transient = l.succeeded.Load()-succeeded, l.transient.Load()-transient; transient > succeeded/4 {
 		l.problem("the cluster hardly serves", fmt.Sprintf("%d commands failed transiently, and %d succeeded", transient, succeeded))
 	}
 }
 
-// Overreach asks each node for as much as the smallest one may hold, in each of the three ways. One reply of that size may
-// be refused with an error. A pipeline must be answered, because its replies can be made one after the other.
+// RequestHugeReplies reads as much data as the smallest node's memory limit from each node, by MGET, MULTI and
+// pipeline. A single reply of that size may be rejected with an error. The pipeline must succeed, because its replies
+// can be streamed.
 func (l *Load) Overreach(ctx context.Context) {
 	random := rand.New(rand.NewPCG(rand.Uint64(), 0))
 	for way, name := range []string{byMGET: "a huge MGET", byMULTI: "a huge MULTI", byPipeline: "a huge pipeline"} {

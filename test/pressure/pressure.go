@@ -1,6 +1,6 @@
-// Package pressure is a load that fills a cluster and then holds it near its limits, with overwrites, expiring keys and
-// large replies. It keeps its own account of the live data, by the sizing rules of the manual, and so can tell a
-// justified refusal from a false one. Every node must have a replica of every key.
+// Package pressure is a workload that fills a cluster and then keeps it near its limits with overwrites, expiring keys
+// and large replies. It tracks the size of the live data using the manual's sizing rules, so it can tell a justified
+// rejection from a false one. Every node must have a replica of every key.
 package pressure
 
 import (
@@ -14,12 +14,12 @@ import (
 	"time"
 )
 
-// Cluster is what the load has to know about the cluster.
+// Cluster describes the cluster under test.
 type Cluster struct {
 	Addresses []string // of the plain Redis ports
 	// MemoryLimit is the smallest --memory-limit, and Volume the size of the smallest volume, in bytes.
 	MemoryLimit, Volume int64
-	// Problem is told of every broken promise, on any goroutine.
+	// Problem is called for every violation, from any goroutine.
 	Problem func(format string, args ...any)
 }
 
@@ -29,14 +29,14 @@ const (
 	volumeFactor = 3  // times the data
 )
 
-// Shares of the memory limit, in percent. The rule for memory is an estimate, so a refusal is allowed a little early.
+// Percentages of the memory limit. The sizing rule for memory is an estimate, so writes may be rejected a little early.
 const (
 	mayRefuseFrom = 88
 	mustRefuseBy  = 108
 	heldAt        = 80
 )
 
-// valueSizes are the sizes of the keys' values, in turn. The last ones make the large replies.
+// valueSizes are the value sizes, assigned to keys in rotation. The largest is used for the large replies.
 var valueSizes = [...]int{100, 100, 1000, 1000, 1000, 4000, 16_000, 100_000}
 
 var padding = strings.Repeat("x", valueSizes[len(valueSizes)-1])
@@ -50,7 +50,8 @@ func set(i, size int) []string { return []string{"SET", key(i), key(i) + padding
 
 func footprint(i int) int64 { return int64(len(key(i)) + valueSize(i) + keyOverhead) }
 
-// Load is the clients and their account of the data. Its methods are the phases of a run, called one at a time.
+// Load runs the clients and tracks the data that they have written. Its methods are the phases of a run and must be
+// called one at a time.
 type Load struct {
 	cluster Cluster
 	keys    int   // the keys 0 to keys-1 exist
@@ -58,7 +59,7 @@ type Load struct {
 
 	succeeded, transient atomic.Int64 // commands
 	written, read        atomic.Int64 // bytes
-	expiring             atomic.Int64 // keys, ever
+	expiring             atomic.Int64 // expiring keys written so far
 
 	reported sync.Map // kinds of problem: each is reported once
 }
@@ -76,7 +77,7 @@ func (l *Load) problem(kind, detail string) {
 // batchKeys is how many keys Fill and Shrink send at once: about 4 MiB.
 const batchKeys = 256
 
-// Fill adds keys until the cluster refuses one. That must happen neither well before a limit nor well after it.
+// Fill adds keys until the cluster rejects one, which must happen close to a limit.
 func (l *Load) Fill(ctx context.Context) error {
 	for {
 		var batch [][]string
@@ -87,7 +88,7 @@ func (l *Load) Fill(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("fill at %d MiB: %w", l.live>>20, err)
 		}
-		for range batchKeys { // also after a refusal: some of them may exist, and Shrink deletes these first
+		for range batchKeys { // even after a rejection: some may exist, and Shrink deletes them first
 			l.live += footprint(l.keys)
 			l.keys++
 		}
@@ -105,10 +106,12 @@ func (l *Load) Fill(ctx context.Context) error {
 	}
 }
 
-// recoveryLimit is how long a full volume may take to accept writes after deletes: it needs a snapshot first.
+// recoveryTimeout is how long a full volume may take to accept writes after deletes, which free space only after a
+// snapshot.
 const recoveryLimit = time.Minute
 
-// Shrink deletes keys until the data fits the manual's sizing rules. Deletes must work on a full cluster, and make room.
+// Shrink deletes keys until the data fits the manual's sizing rules. Deletes must succeed on a full cluster and free
+// space.
 func (l *Load) Shrink(ctx context.Context) error {
 	target := min(l.cluster.MemoryLimit*heldAt/100, l.cluster.Volume/volumeFactor*95/100)
 	for first := true; first || l.live > target; first = false {
@@ -135,7 +138,7 @@ func (l *Load) Shrink(ctx context.Context) error {
 	}
 }
 
-// spread sends a part of the commands to each node at the same time.
+// fanOut divides the commands among the nodes and sends them concurrently.
 func (l *Load) spread(ctx context.Context, commands [][]string) (refusal string, err error) {
 	nodes := len(l.cluster.Addresses)
 	refusals, failures := make([]string, nodes), make([]error, nodes)
@@ -149,7 +152,8 @@ func (l *Load) spread(ctx context.Context, commands [][]string) (refusal string,
 	return cmp.Or(refusals...), cmp.Or(failures...)
 }
 
-// insist sends idempotent commands until none of them fails transiently, and returns the first refusal among the replies.
+// sendWithRetry resends idempotent commands until none fails transiently, and returns the first rejection among the
+// replies.
 func (l *Load) insist(ctx context.Context, turn int, commands [][]string) (refusal string, err error) {
 	for began := time.Now(); ctx.Err() == nil && time.Since(began) < requestTimeout; turn++ {
 		c := client{load: l, address: l.cluster.Addresses[turn%len(l.cluster.Addresses)]}
@@ -167,7 +171,7 @@ func (l *Load) insist(ctx context.Context, turn int, commands [][]string) (refus
 	return "", cmp.Or(err, ctx.Err())
 }
 
-// String says what the load has done so far.
+// String summarizes the load so far.
 func (l *Load) String() string {
 	return fmt.Sprintf("%d MiB live; %d MiB written, %d MiB read, %d expiring keys; %d commands succeeded, %d failed transiently",
 		l.live>>20, l.written.Load()>>20, l.read.Load()>>20, l.expiring.Load(), l.succeeded.Load(), l.transient.Load())

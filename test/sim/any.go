@@ -15,28 +15,28 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
-// anyRead is a look at a pair of keys that any replica could answer. What it shows may be
-// old, but it is what some beginning of the partition's log makes.
+// staleRead is a read of a key pair that any replica may serve. The result may be out of date, but it must match some
+// prefix of the partition's log.
 type anyRead struct {
 	tag   string
-	at    int64            // when it was answered
-	from  *replica.Replica // that answered it; nil if it went to another node
+	at    int64            // time of the reply
+	from  *replica.Replica // the replica that served it; nil if it was forwarded
 	reply string
-	sum   int  // of the transfers that it shows
-	last  bool // in the end, when there is nothing to be behind of
+	sum   int  // sum of the transfers visible in the reply
+	last  bool // sent after convergence, so it must see every transfer
 }
 
 func (r *anyRead) String() string {
 	return fmt.Sprintf("%.4f: LOOK %s on any replica -> %q", time.Duration(r.at).Seconds(), r.tag, r.reply)
 }
 
-// nextAny looks at a pair of keys on any replica.
+// nextStaleRead reads a random key pair from any replica.
 func (c *clients) nextAny(_ int, random *rand.Rand, p *process, again func()) {
 	c.lookAnywhere(p, pairTag(random.IntN(pairCount)), false)
 	again()
 }
 
-// lookAnywhere asks a node for a pair of keys.
+// submitStaleRead submits a read of a key pair to p and records the result.
 func (c *clients) lookAnywhere(p *process, tag string, last bool) {
 	tx := new(command.Transaction)
 	for _, name := range []string{"a", "b"} {
@@ -49,7 +49,7 @@ func (c *clients) lookAnywhere(p *process, tag string, last bool) {
 	read := &anyRead{tag: tag, last: last}
 	c.w.after(0, p, func() {
 		var here *replica.Replica
-		if placement, ok := p.node.Placement(); ok { // others may know of a split before the node does
+		if placement, ok := p.node.Placement(); ok { // other nodes may learn of a split before this one
 			here = p.replicaOf(placement.Partition([]byte(tag)))
 		}
 		submitting := true
@@ -58,7 +58,7 @@ func (c *clients) lookAnywhere(p *process, tag string, last bool) {
 				return
 			}
 			read.at, read.reply = c.w.now, string(call.Out.Buf)
-			if submitting { // what is answered at once is answered here
+			if submitting { // a synchronous reply comes from the local replica
 				if read.from = here; here == nil || here.Status().State == cluster.ReplicaEmpty {
 					c.w.fail("%s has no copy that it could answer from: %v", p.m.name, read)
 				}
@@ -70,7 +70,7 @@ func (c *clients) lookAnywhere(p *process, tag string, last bool) {
 	})
 }
 
-// replicaOf returns the node's copy of a partition, or nil.
+// replicaOf returns the node's replica of a partition, or nil.
 func (p *process) replicaOf(partition uint32) *replica.Replica {
 	for _, r := range p.node.Replicas() {
 		if r.Partition() == partition {
@@ -80,7 +80,7 @@ func (p *process) replicaOf(partition uint32) *replica.Replica {
 	return nil
 }
 
-// lookAtLast asks every node for every pair, when all is well and at rest.
+// submitFinalStaleReads reads every pair from every node once the cluster has recovered and the load has stopped.
 func (c *clients) lookAtLast() {
 	if c.w.failure != nil || !slices.Contains(c.w.config.Loads, "any") {
 		return
@@ -101,17 +101,16 @@ func (c *clients) lookAtLast() {
 	}
 }
 
-// checkAny judges what any replica answered: both keys are of one moment; that moment is
-// the end of one of the transfers in the log, in their order there; it was not before its
-// time; no copy goes back; and in the end none is behind.
+// checkStaleReads verifies that every stale read saw both keys as of the same point in the log, that it saw no transfer
+// submitted after the read returned, that no replica went back in time, and that the final reads saw every transfer.
 func (c *clients) checkAny() {
-	shows := map[string][]*operation{} // by tag, in the order of the log
+	shows := map[string][]*operation{} // by tag, in log order
 	for _, o := range c.ops {
 		if o.args[0] == "TRANSFER" && o.landed > 0 {
 			shows[o.key] = append(shows[o.key], o)
 		}
 	}
-	places := map[string]map[int]int{} // by tag: how many transfers make a sum
+	places := map[string]map[int]int{} // by tag and sum: the number of transfers in that prefix
 	for i := range pairCount {
 		tag := pairTag(i)
 		slices.SortFunc(shows[tag], func(a, b *operation) int { return cmp.Or(cmp.Compare(a.log, b.log), cmp.Compare(a.index, b.index)) })
@@ -122,7 +121,7 @@ func (c *clients) checkAny() {
 			places[tag][sum] = n + 1
 		}
 	}
-	newest := map[*replica.Replica]*operation{} // that a copy has shown, of all pairs
+	newest := map[*replica.Replica]*operation{} // the latest transfer seen on each replica, in any pair
 	for _, r := range c.anyReads {
 		if !r.decode() {
 			c.w.fail("any replica may be behind, but not in between: %v", r)
@@ -150,7 +149,7 @@ func (c *clients) checkAny() {
 	}
 }
 
-// decode reads the sum, and tells whether both keys are of one moment.
+// decode sets r.sum from the reply and reports whether the two keys are consistent.
 func (r *anyRead) decode() bool {
 	if r.reply == "*2\r\n$-1\r\n$-1\r\n" {
 		return true

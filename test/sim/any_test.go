@@ -10,10 +10,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
-// TestAnyReplicaShowsSomeBeginningOfTheLog ends processes for so long that only a snapshot
-// helps their copies, and has others made anew, while any replica is asked.
+// TestStaleReadsSeeLogPrefix runs stale reads while some replicas stay down long enough to need a snapshot and others
+// lose their volume and are rebuilt.
 func TestAnyReplicaShowsSomeBeginningOfTheLog(t *testing.T) {
-	for seed := range uint64(6) { // in some a copy is asked before and after the snapshot
+	for seed := range uint64(6) { // some seeds read a replica both before and after the snapshot
 		c := Config{Seed: seed, Machines: 3, Partitions: 1, Replicas: 3, Duration: 100 * time.Second, Loads: []string{"any"}}
 		for i, at := 0, calm; at < c.Duration; i, at = i+1, at+12*time.Second {
 			c.Faults = append(c.Faults, Fault{At: at, Kind: []string{"kill", "kill", "lost volume"}[i%3], Machine: i, For: 8 * time.Second})
@@ -42,7 +42,7 @@ func TestWhatAnyReplicaShowsIsJudged(t *testing.T) {
 	} {
 		w := &world{oracle: &oracle{whole: true}}
 		c := &clients{w: w, anyReads: reads}
-		for i, pair := range []int{0, 1, 0} { // the third transfer is the second one of its pair
+		for i, pair := range []int{0, 1, 0} { // the third transfer is the second on its pair
 			c.ops = append(c.ops, &operation{id: i + 1, key: pairTag(pair), args: []string{"TRANSFER"}, call: int64(i+1) * 10, landed: 1, index: uint64(i + 1)})
 		}
 		c.checkAny()

@@ -9,12 +9,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// irreplaceable takes something away where there are fewer than three copies, and returns what
-// the coordinator says in the end. No read of what is gone is answered as if there had been
-// nothing, and the partitions that have lost nothing are served.
+// runUnrecoverableFault injects f into a cluster with fewer than three replicas and returns the coordinator's final
+// list of blockers. Reads of lost data must not return empty results, and intact partitions must stay available.
 //
-// The process was stopped in order before. That a single copy misses the last batch before a
-// crash cannot always be seen (docs/inside/log-format.md).
+// The process is shut down cleanly first, because a sole replica cannot always detect that the last batch before a
+// crash is missing (see docs/inside/log-format.md).
 func irreplaceable(t *testing.T, copies int, f Fault) []coordinator.Blocked {
 	f.At, f.For = 9*time.Second, time.Second
 	r := Run(Config{
@@ -34,7 +33,7 @@ func TestWhatCannotBeReplacedIsCalledLostAndNeverServedEmpty(t *testing.T) {
 	for copies := 1; copies <= 2; copies++ {
 		require.Len(t, irreplaceable(t, copies, Fault{Kind: "lost volume"}), 1)
 		lost := 0
-		for n := range 8 { // from a snapshot to a bit of the log
+		for n := range 8 { // covers corruption of snapshots and of the log
 			lost += len(irreplaceable(t, copies, Fault{Kind: "rot", Machine: n / 4, N: 64*(14000+200*n) + n}))
 		}
 		require.Positive(t, lost, "%d copies: all of the rot was where it does no harm", copies)

@@ -12,18 +12,18 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// clients put load on the cluster and remember what they did and saw.
+// clients generates load and records every operation and its result.
 //
-// There are registers (SET, SET with GET, SET with NX), counters (INCRBY) and lists
-// (APPEND). Every write has a number of its own that its log entry shows, so the
-// log tells which writes of unknown outcome landed, and that none landed twice.
+// The keys are registers (SET, SET with GET, SET with NX), counters (INCRBY) and lists (APPEND). Each write carries a
+// unique ID that is visible in its log entry, so the log shows which writes with an unknown outcome were applied, and
+// that none was applied twice.
 type clients struct {
 	w       *world
 	ops     []*operation
 	byToken map[string]*operation
 	resting bool
 
-	versions map[version]string // the value that each version names
+	versions map[version]string // the value observed for each version
 	anyReads []*anyRead
 }
 
@@ -32,54 +32,53 @@ type outcome uint8
 const (
 	pending  outcome = iota
 	answered         // the reply is known
-	unknown          // it may have happened or not, or may happen yet
-	refused          // it certainly did not happen
+	unknown          // it may have been applied, or may still be
+	refused          // it was definitely not applied
 )
 
-// operation is one command of a client. A read in which a leader was stopped counts
-// as asked when the leader woke up: what it then gives out has to be of that time,
-// which is more than linearizability asks for, and what the lease's check after the
-// read is there for.
+// operation is one client command. If the leader is paused during a read, the read's call time is moved to the moment
+// the leader resumes, so the result must be current as of then. This is stricter than linearizability, and exercises
+// the lease check that follows the read.
 type operation struct {
 	id      int
 	client  int
 	key     string
 	args    []string
-	spec    *command.Spec // nil: args say what is sent
-	raw     [][]byte      // what is sent instead
+	spec    *command.Spec // if nil, args is sent
+	raw     [][]byte      // sent instead of args if spec is set
 	write   bool
 	call    int64
 	ret     int64
 	outcome outcome
 	reply   string
-	landed  int        // how often it is in the log
-	index   uint64     // its place there
-	log     uint32     // the partition in whose log that is
-	before  *operation // a write that was sent just before this one
-	place   string     // a key that lies where the log has it; "": key
+	landed  int        // number of times it appears in the log
+	index   uint64     // its position in the log
+	log     uint32     // the partition whose log contains it
+	before  *operation // the preceding write in the same pipeline
+	place   string     // a key in the partition that logs it; "" means key
 
-	// What the history gets, where it is not args and the reply:
+	// Overrides for the history, which otherwise gets args and the raw reply.
 	commands        [][]string
 	guardKey, guard string                    // as in history.Operation
-	decode          func(reply string) string // of a reply that is no error
+	decode          func(reply string) string // converts a non-error reply
 
-	repeated bool   // it is sent several times, and executed once
-	answers  string // what the first of them was answered
+	repeated bool   // sent several times but executed once
+	answers  string // the first reply to any attempt
 
-	// In milliseconds since 1970, of keys that expire:
+	// For expiring keys. Times are in Unix milliseconds.
 	ttl       int64
-	low, high int64 // what clock a read can have been judged by
-	floor     int64 // the time of the newest log entry of the partition when it was sent
-	stamp     int64 // the time of the log entry
+	low, high int64 // bounds on the clock that a read may have used
+	floor     int64 // timestamp of the partition's newest entry at submission
+	stamp     int64 // timestamp of the log entry
 
-	lost bool // it was in the log, until all machines lost their power
+	lost bool // removed from the log by a cluster-wide power loss
 }
 
 func (o *operation) String() string {
 	return fmt.Sprintf("%v (%d times in the log)", o.judged(), o.landed)
 }
 
-// token is what names a write in the log.
+// token returns the string that identifies a write in the log, or "".
 func token(args [][]byte) string {
 	switch name := strings.ToUpper(string(args[0])); {
 	case len(args) >= 3 && (name == "SET" || name == "APPEND"):
@@ -109,7 +108,7 @@ func (c *clients) start() {
 	}
 }
 
-// next sends a client's next command, or two of one key at once.
+// next sends a client's next command, or a pipeline of two commands on one key.
 func (c *clients) next(client int) {
 	if c.resting {
 		return
@@ -162,8 +161,7 @@ func (c *clients) operation(client, n, kind int, write bool, flavour int) *opera
 	return o
 }
 
-// submit sends operations to a process at once; done runs when all are answered, or
-// the client does not wait any more.
+// submit sends batch to p as one pipeline. It calls done when all replies have arrived or the client times out.
 func (c *clients) submit(p *process, batch []*operation, done func()) {
 	calls := make([]*command.Call, len(batch))
 	left, gone := len(batch), false
@@ -177,7 +175,7 @@ func (c *clients) submit(p *process, batch []*operation, done func()) {
 		calls[i] = command.NewCall(spec, args, 2)
 		calls[i].OnComplete = func(call *command.Call) {
 			if o.outcome == pending && !p.dead && !p.m.fs.Stopped() {
-				o.low, o.high = max(o.low+c.w.slowest, o.floor), c.w.latest() // clocks may have jumped meanwhile
+				o.low, o.high = max(o.low+c.w.slowest, o.floor), c.w.latest() // clocks may have jumped since submission
 				o.settle(c.w.now, string(call.Out.Buf))
 				c.w.note(uint64(o.id), uint64(o.outcome))
 				if left--; left == 0 && !gone {
@@ -189,13 +187,13 @@ func (c *clients) submit(p *process, batch []*operation, done func()) {
 	}
 	c.w.after(0, p, func() {
 		if p.stopInRead && !batch[0].write && len(c.w.leaderships(p)) > 0 {
-			// Right after Submit has read the clock: by that time the lease holds.
+			// Pause right after Submit reads the clock, when the lease is still valid.
 			p.stopInRead, p.stopIn, p.stopAfter = false, 1, true
 			p.stopped = func() { batch[0].call = c.w.now }
 		}
 		p.node.Submit(calls)
 	})
-	// A client that waited for long goes on, and still takes a late answer.
+	// After a timeout the client moves on, but a late reply is still recorded.
 	patience := between(c.w.random("patience"), 200*time.Millisecond, 6*time.Second)
 	c.w.after(patience, nil, func() {
 		if !gone {
@@ -220,7 +218,7 @@ func (o *operation) settle(now int64, reply string) {
 	}
 }
 
-// silence returns the longest time without an answer, by kind of operation.
+// longestReplyGaps returns the longest interval between two successful replies for each kind of operation.
 func (c *clients) silence() map[string]time.Duration {
 	last, longest := map[string]int64{}, map[string]time.Duration{}
 	answers := slices.DeleteFunc(slices.Clone(c.ops), func(o *operation) bool { return o.outcome != answered })

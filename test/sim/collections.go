@@ -5,12 +5,11 @@ import (
 	"strconv"
 )
 
-// collectionKeys is how many queues, sets and hashes there are, of each.
+// collectionKeys is the number of keys of each type: queue, set and hash.
 const collectionKeys = 2
 
-// nextCollection pushes to a queue, or takes from one, or does something with a set or with the
-// counters of a hash. What an element is taken by cannot name itself in the log: a transaction does
-// it, with a mark.
+// nextCollection runs a random queue, set or hash operation. Commands such as LPOP have no argument that could identify
+// them in the log, so they run in a transaction that also writes a mark.
 func (c *clients) nextCollection(client int, random *rand.Rand, p *process, again func()) {
 	n := strconv.Itoa(random.IntN(collectionKeys))
 	var o *operation
@@ -58,8 +57,7 @@ func (c *clients) onFields(client int, key, field string, random *rand.Rand) *op
 	return c.command(client, true, "HINCRBY", key, field)
 }
 
-// command is an operation of one command. One that writes has the operation's number as its last
-// argument.
+// newCommandOp returns an operation that consists of one command. A write gets the operation's ID as its last argument.
 func (c *clients) command(client int, write bool, words ...string) *operation {
 	o := c.add(client, words[1], words[0], write)
 	if id := o.args[2]; write {
@@ -69,7 +67,7 @@ func (c *clients) command(client int, write bool, words ...string) *operation {
 	return o
 }
 
-// marked is a write of one command that the log shows by a mark beside it.
+// newMarkedOp returns a write that runs one command in a transaction, with a mark that identifies it in the log.
 func (c *clients) marked(client int, key string, words ...string) *operation {
 	o := c.add(client, key, words[0], true)
 	o.execute(nil, words, []string{"SET", key + "last", mark(o.args[2])})

@@ -13,16 +13,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// cuts freezes the state of the whole cluster now and then, as a backup does. The code that makes a
-// cut blocks in its calls, so it has a goroutine, which never runs at the same time as the
-// simulation: see operator.
+// snapshotter periodically takes a consistent snapshot of the cluster, as a backup does. The snapshot code makes
+// blocking calls, so it runs on its own goroutine, which never runs concurrently with the simulation; see operator.
 type cuts struct {
 	w     *world
 	calls chan *cutCall
 	ends  chan cutEnd
-	taken []map[uint32]uint64 // the index of each partition in a cut that was made
+	taken []map[uint32]uint64 // for each completed snapshot, the index of every partition
 	tried int
-	now   int // the number of the one that is being made; 0: none
+	now   int // number of the attempt in progress; 0 if none
 }
 
 type cutEnd struct {
@@ -30,7 +29,7 @@ type cutEnd struct {
 	err error
 }
 
-// cutCall is a call on its way to a node, which calls reply once.
+// snapshotCall is an in-flight call to a node. do must call reply once.
 type cutCall struct {
 	machine string
 	do      func(p *process, reply func())
@@ -46,7 +45,7 @@ func (c *cuts) later() {
 	c.w.after(between(c.w.random("cuts"), 100*time.Millisecond, 2*time.Second), nil, c.next)
 }
 
-// next tries to make a cut, while some clients write one key after the other without a pause.
+// next attempts a snapshot while several clients write continuously.
 func (c *cuts) next() {
 	if c.w.clients.resting {
 		return
@@ -61,7 +60,7 @@ func (c *cuts) next() {
 
 const cutClients = 3
 
-// write writes for as long as a cut is being made.
+// write issues back-to-back writes until the given snapshot attempt ends.
 func (c *cuts) write(cut, client int) {
 	random := c.w.random("cut writers")
 	m := c.w.machines[random.IntN(len(c.w.machines))]
@@ -74,7 +73,7 @@ func (c *cuts) write(cut, client int) {
 	}
 	o := c.w.clients.operation(client, random.IntN(keyCount), 0, true, 5)
 	c.w.clients.submit(m.process, []*operation{o}, func() {
-		if o.outcome == refused { // which may have taken no time at all
+		if o.outcome == refused { // a rejection may take no simulated time
 			c.w.after(time.Millisecond, nil, func() { c.write(cut, client) })
 			return
 		}
@@ -102,7 +101,7 @@ func (c *cuts) try() {
 	c.proceed()
 }
 
-// proceed lets the cutter run to its next call or to its end.
+// proceed runs the snapshot goroutine until it makes its next call or finishes.
 func (c *cuts) proceed() {
 	select {
 	case call := <-c.calls:
@@ -116,7 +115,7 @@ func (c *cuts) proceed() {
 	}
 }
 
-// carry takes a call over the network and its answer back.
+// deliver sends a call and its reply over the simulated network.
 func (c *cuts) carry(call *cutCall) {
 	w, random := c.w, c.w.random("cuts")
 	const self = "cutter"
@@ -146,13 +145,13 @@ func (c *cuts) carry(call *cutCall) {
 	})
 }
 
-// cutMember is a node as the cutter sees it.
+// snapshotMember is the snapshot goroutine's client for one node.
 type cutMember struct {
 	c    *cuts
 	name string
 }
 
-// call returns when do has called reply, or the answer is lost.
+// call runs do on the node and blocks until do calls reply or the call fails.
 func (m cutMember) call(do func(p *process, reply func())) error {
 	call := &cutCall{machine: m.name, do: do, reply: make(chan error)}
 	m.c.calls <- call
@@ -171,7 +170,7 @@ func (m cutMember) HoldCut(_ context.Context, cut string) ([]backup.Frozen, erro
 		frozen []backup.Frozen
 		err    error
 	}
-	var a answer // what comes late is not looked at
+	var a answer // a late reply is ignored
 	callErr := m.call(func(p *process, reply func()) {
 		p.node.BeginCut(cut, func(frozen []backup.Frozen, err error) { a = answer{frozen, err}; reply() })
 	})
@@ -193,7 +192,7 @@ func (m cutMember) ReleaseCut(ctx context.Context, cut string) error {
 	return m.call(func(p *process, reply func()) { _ = p.node.ReleaseCut(ctx, cut); reply() })
 }
 
-// OpenCut implements backup.Member. It is called by the simulation itself.
+// OpenCut implements backup.Member. It is called on the simulation's goroutine.
 func (m cutMember) OpenCut(ctx context.Context, cut string, partition uint32) (r io.ReadCloser, err error) {
 	err = errDown
 	if p := m.c.w.machine(m.name).process; p != nil && p.node != nil {
@@ -208,14 +207,14 @@ func (cutMember) UploadCut(context.Context, backup.Upload) error { return errDow
 // LookAtCut implements backup.Member.
 func (cutMember) LookAtCut(context.Context, string) (*backup.Uploaded, error) { return nil, errDown }
 
-// look compares the frozen states with those that copies had, and keeps where they end.
+// record compares a snapshot with the states observed on replicas and records each partition's index.
 func (c *cuts) look(cut *backup.Cut) {
 	ends := map[uint32]uint64{}
 	for p, known := range cut.Partitions {
 		ends[uint32(p)] = known.Index
 		r, err := cut.Open(context.Background(), p)
 		if err != nil {
-			continue // its node has gone since
+			continue // the node has gone down since
 		}
 		st := store.New(0)
 		content, err := io.ReadAll(r)
@@ -233,7 +232,7 @@ func (c *cuts) look(cut *backup.Cut) {
 		}
 		users, _ := st.Users()
 		if c.w.oracle.loss.at > 0 {
-			continue // as in lookAtState
+			continue // see checkState
 		}
 		if hash, known := c.w.oracle.states[stateKey{uint32(p), st.Revision(), users, st.DocumentsHash()}]; known && hash != st.Hash() {
 			c.w.fail("the frozen state of partition %d at revision %d is not that of any copy", p, st.Revision())
@@ -248,7 +247,7 @@ func (c *cuts) look(cut *backup.Cut) {
 	c.w.logf("cut %d: %v", len(c.taken), ends)
 }
 
-// made returns how many cuts there were.
+// count returns the number of completed snapshots.
 func (c *cuts) made() int {
 	if c == nil {
 		return 0
@@ -256,14 +255,14 @@ func (c *cuts) made() int {
 	return len(c.taken)
 }
 
-// check judges whether each cut was of one moment: it may not lack a write that was acknowledged
-// before another one began that it has.
+// check verifies that every snapshot is consistent: if it contains a write, it must also contain every write that was
+// acknowledged before that write began.
 func (c *cuts) check() {
 	if c == nil || c.w.oracle.loss.at > 0 || !c.w.oracle.whole {
-		return // some writes' places in the log are not known
+		return // the log positions of some writes are unknown
 	}
 	for n, ends := range c.taken {
-		var lacks *operation // the one that was acknowledged first
+		var lacks *operation // the earliest acknowledged write that is missing
 		acknowledged := int64(math.MaxInt64)
 		has := func(o *operation) bool { return o.index>>20 <= ends[o.log] }
 		for _, o := range c.w.clients.ops {

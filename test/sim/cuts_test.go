@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestCutsAreOfOneMoment makes cuts while leaders change, processes stop and clocks are apart.
+// TestClusterSnapshotsAreConsistent takes snapshots under leader changes, process pauses and clock skew.
 func TestCutsAreOfOneMoment(t *testing.T) {
 	cuts := 0
 	for seed := uint64(1); seed <= 4; seed++ {

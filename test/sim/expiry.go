@@ -7,15 +7,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 )
 
-// Keys that expire are judged by what the clocks showed. A write has the time of its log
-// entry, which the oracle sees, so when its value expires is known to the millisecond. A
-// read is judged by the clock of the leader that serves it, which is none that is faster or
-// slower than all there ever were, and never behind an entry of the log.
+// Expiring keys are checked against the simulated clocks. A write uses the timestamp of its log entry, which the oracle
+// sees, so its expiry time is known to the millisecond. A read uses the clock of the leader that serves it. That clock
+// lies between the slowest and the fastest clock of the run, and is never earlier than a log entry.
 
-// expiringKeys is how many keys are set to expire.
+// expiringKeys is the number of keys that are written with a TTL.
 const expiringKeys = 3
 
-// nextExpiry reads a key, or sets it for a while, sometimes only if it is not there.
+// nextExpiry reads a key or sets it with a TTL, sometimes with NX.
 func (c *clients) nextExpiry(client int, random *rand.Rand, p *process, again func()) {
 	key := "expiring" + strconv.Itoa(random.IntN(expiringKeys))
 	if random.IntN(2) == 0 {
@@ -34,7 +33,7 @@ func (c *clients) nextExpiry(client int, random *rand.Rand, p *process, again fu
 	c.submitTimed(p, o, again)
 }
 
-// submitTimed submits an operation on a key that expires.
+// submitTimed submits an operation on an expiring key.
 func (c *clients) submitTimed(p *process, o *operation, done func()) {
 	o.spec = catalog.Commands.Lookup(o.raw[0])
 	o.low = epoch + c.w.now/1e6
@@ -42,7 +41,7 @@ func (c *clients) submitTimed(p *process, o *operation, done func()) {
 	c.submit(p, []*operation{o}, done)
 }
 
-// lendStep is what the store promises for a write of a value that expires.
+// expiringSetStep is the model of SET with a TTL.
 func lendStep(s state, o *operation) (reply string, next state) {
 	if o.args[0] == "LENDFIRST" && s.present && s.expire >= o.stamp {
 		return state{}.bulk(), s
@@ -50,7 +49,7 @@ func lendStep(s state, o *operation) (reply string, next state) {
 	return "+OK\r\n", state{present: true, value: o.args[2], expire: o.stamp + o.ttl}
 }
 
-// mayShow tells whether a read may have been answered as it was.
+// isValidExpiringRead reports whether the reply to read o is possible in state s.
 func mayShow(s state, o *operation) bool {
 	if o.reply == (state{}).bulk() {
 		return !s.present || s.expire < o.high
@@ -58,13 +57,12 @@ func mayShow(s state, o *operation) bool {
 	return s.bulk() == o.reply && s.expire >= o.low
 }
 
-// noteClock takes note of where a machine's wall clock stands. Reads under a lease reckon
-// from the last tick with the monotonic clock, which goes wrong by up to a twentieth here.
+// recordClockOffset widens the known range of wall clock offsets to include m's. Lease reads extrapolate from the last
+// tick using the monotonic clock, which drifts by up to 5% in the simulation.
 func (w *world) noteClock(m *machine) {
-	const reckoning = 20 // milliseconds, for a lease of 315
+	const reckoning = 20 // milliseconds, for a lease of 315 ms
 	w.slowest, w.fastest = min(w.slowest, m.wall-reckoning), max(w.fastest, m.wall+reckoning)
 }
 
-// latest is the latest that any wall clock can show that there ever was, in milliseconds
-// since 1970.
+// maxWallMillis returns an upper bound on every wall clock of the run so far, in Unix milliseconds.
 func (w *world) latest() int64 { return epoch + w.now/1e6 + w.fastest }

@@ -13,8 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 )
 
-// Fault is one thing that goes wrong, as a schedule names it. What a field means
-// depends on the kind.
+// Fault is one entry of a fault schedule. The meaning of the fields depends on Kind.
 type Fault struct {
 	At      time.Duration `json:"at"`
 	Kind    string        `json:"kind"`
@@ -24,21 +23,20 @@ type Fault struct {
 	N       int           `json:"n,omitempty"`
 }
 
-// String shows the fault as a line of a schedule.
+// String formats the fault as a line of a schedule.
 func (f Fault) String() string {
 	return fmt.Sprintf("%v %s machine %d peer %d for %v n %d", f.At, f.Kind, f.Machine, f.Peer, f.For, f.N)
 }
 
-// kind is a kind of fault: how often it comes, and what it does.
+// faultKind describes a type of fault: its relative frequency and how to inject it.
 type kind struct {
 	name   string
 	weight int
 	inject func(w *world, f Fault, m *machine)
-	// loses: it takes acknowledged data away for good. It waits until all
-	// copies are there again, and there is one at a time: a majority must keep
-	// what it promised.
+	// losesData is set if the fault permanently destroys acknowledged data. Such faults are injected one at a time and
+	// only while all replicas are healthy, because a majority must keep what it acknowledged.
 	loses bool
-	// power: what was not synced may be gone.
+	// dropsUnsynced is set if the fault may discard unsynced writes.
 	power bool
 }
 
@@ -66,8 +64,8 @@ var kinds = []kind{
 		}
 		w.membersChanged = func() { w.losePower(f) }
 	}, false, false},
-	// With sync: Interval it takes what was acknowledged last, which others have. Random
-	// schedules leave it out: they take those away as well.
+	// With sync: Interval this loses the node's most recently acknowledged writes, which other replicas still have.
+	// Random schedules omit it because they could lose those replicas too.
 	{"power loss of one", 0, func(w *world, f Fault, m *machine) {
 		if m.process != nil {
 			m.process.end(float64(f.N%3) / 2)
@@ -136,7 +134,7 @@ var kinds = []kind{
 				to := s.Config.Voters[f.N%len(s.Config.Voters)].ID
 				_ = p.node.TransferLeader(context.Background(), cluster.TransferLeader{
 					ClusterID: w.store.record.ClusterID, Partition: s.Partition, To: to,
-				}) // one that is refused is no fault
+				}) // the transfer may be rejected
 			}
 		})
 	}, false, false},
@@ -155,7 +153,7 @@ var kinds = []kind{
 		w.after(0, p, func() {
 			ctx, cancel := context.WithCancel(context.Background())
 			cancel()
-			_ = p.node.Drain(ctx) // begins it; it goes on by itself
+			_ = p.node.Drain(ctx) // starts draining, which continues in the background
 		})
 		w.after(500*time.Millisecond, p, func() {
 			if err := p.node.Close(); err != nil && !p.m.fs.Stopped() {
@@ -228,7 +226,7 @@ var kinds = []kind{
 	}, false, false},
 }
 
-// schedule makes up the faults of a run.
+// generateSchedule derives a fault schedule from c.Seed.
 func schedule(c Config) []Fault {
 	random := rand.New(rand.NewPCG(c.Seed, 0x5c4ed))
 	total := 0
@@ -252,7 +250,7 @@ func schedule(c Config) []Fault {
 	return out
 }
 
-// calm is how long a cluster is left alone at first.
+// warmUp is the fault-free period at the start of a run.
 const calm = 3 * time.Second
 
 func (w *world) inject(f Fault) {
@@ -274,7 +272,7 @@ func (w *world) inject(f Fault) {
 		if k.loses {
 			w.oracle.rotten, w.oracle.damaged = true, true
 			if w.config.Beyond {
-				// What is acknowledged may be in a log that nobody can apply, and not to be watched.
+				// An acknowledged write may now be in a log that no replica can apply, and never reach a watcher.
 				w.oracle.whole, w.watchers.missed = false, true
 			}
 		}
@@ -284,7 +282,7 @@ func (w *world) inject(f Fault) {
 	w.fail("no fault is called %q", f.Kind)
 }
 
-// losing tells whether somebody else holds less than it promised.
+// otherVolumeLost reports whether a machine other than m is waiting for its volume to be replaced.
 func (w *world) losing(m *machine) bool {
 	for _, o := range w.machines {
 		if o != m && o.wipe {
@@ -294,7 +292,7 @@ func (w *world) losing(m *machine) bool {
 	return false
 }
 
-// stopInRead stops a leader in its next read, or has its machine sleep.
+// pauseInRead pauses a leader during its next read. If sleeps is set, the whole machine is suspended.
 func (w *world) stopInRead(f Fault, sleeps bool) {
 	for _, m := range w.machines {
 		if p := m.process; p != nil && p.node != nil && len(w.leaderships(p)) > 0 {
@@ -304,7 +302,7 @@ func (w *world) stopInRead(f Fault, sleeps bool) {
 	}
 }
 
-// losePower takes the power from all machines at once. They come back one by one.
+// losePower cuts the power to all machines at once. They restart at different times.
 func (w *world) losePower(f Fault) {
 	w.membersChanged = nil
 	if w.config.Interval && !w.oracle.expectLoss() {
@@ -314,14 +312,14 @@ func (w *world) losePower(f Fault) {
 	for _, m := range w.machines {
 		keep := float64(f.N/2%3) / 2
 		if f.N/6%2 == 0 {
-			keep = 0 // all of them end where they were synced last, and nothing is torn
+			keep = 0 // every disk reverts to its last sync, with no torn writes
 		}
 		switch {
 		case m.gone:
 			continue
 		case m.process != nil:
 			m.process.end(keep)
-		default: // it may have unsynced writes of a process that was killed
+		default: // a killed process may have left unsynced writes
 			m.fs = m.fs.Crash(keep, random.Uint64())
 		}
 		w.restart(m, between(random, 50*time.Millisecond, f.For+50*time.Millisecond))
@@ -344,7 +342,7 @@ func (w *world) cut(from, to string, d time.Duration) {
 
 func (w *world) peerOf(f Fault) *machine { return w.machines[f.Peer%len(w.machines)] }
 
-// leaderships returns what a process leads.
+// leaderships returns the status of every replica on p that is a leader.
 func (w *world) leaderships(p *process) []cluster.ReplicaStatus {
 	var out []cluster.ReplicaStatus
 	for _, r := range p.node.Replicas() {
@@ -355,8 +353,7 @@ func (w *world) leaderships(p *process) []cluster.ReplicaStatus {
 	return out
 }
 
-// rot damages what a machine had synced: a segment anywhere, its end, or a
-// snapshot.
+// corruptFile damages synced data on m: a random part of a log segment, the tail of the log, or a snapshot.
 func (w *world) rot(m *machine, f Fault) {
 	dir := dataDir + "/log"
 	if f.N%4 == 0 {
@@ -405,5 +402,5 @@ func (w *world) rot(m *machine, f Fault) {
 	}
 }
 
-// sectorBytes is what a disk writes or loses as a whole.
+// sectorBytes is the unit that a disk writes or loses atomically.
 const sectorBytes = 512

@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/test/history"
 )
 
-// judged returns the operation as its history has it.
+// toHistory converts o for the linearizability checker.
 func (o *operation) judged() *history.Operation {
 	h := &history.Operation{
 		Client: o.client, Commands: o.commands, GuardKey: o.guardKey, Guard: o.guard,
@@ -30,16 +30,16 @@ func (o *operation) judged() *history.Operation {
 	return h
 }
 
-// isBehind tells whether an operation came later than another one that the same copies show: in their partition's log, or
-// in that of a partition that was split from it, which has a higher number.
+// loggedAfter reports whether o follows other, either in the same partition's log or in the log of a child partition,
+// which has a higher number.
 func (o *operation) isBehind(other *operation) bool {
 	return o.log > other.log || o.log == other.log && o.index > other.index
 }
 
-// check judges everything that the clients did and saw.
+// check verifies the clients' operations against the log and checks each key's history for linearizability.
 func (c *clients) check() {
 	if c.w.oracle.loss.at > 0 && !c.w.oracle.whole {
-		return // what is left is judged by the entries that were seen
+		return // the state after the power loss can only be derived from a complete log
 	}
 	c.restore()
 	byKey := map[string][]*history.Operation{}
@@ -53,7 +53,7 @@ func (c *clients) check() {
 			c.w.fail("a write that was refused was executed: %v", o)
 		}
 		if o.low > 0 && !c.w.oracle.whole {
-			continue // a key that expires is judged by the times of all entries
+			continue // expiry can only be checked with the timestamps of all entries
 		}
 		if o.before != nil && o.landed > 0 && o.before.landed > 0 && o.before.isBehind(o) {
 			c.w.fail("a pipelined write overtook the one before it:\n  %v\n  %v", o.before, o)
@@ -62,7 +62,7 @@ func (c *clients) check() {
 		switch {
 		case o.outcome == answered:
 		case o.lost || o.landed > 0 && o.call < c.w.oracle.loss.at:
-			h.Settled = c.w.oracle.loss.at - 1 // nothing that was under way outlived that
+			h.Settled = c.w.oracle.loss.at - 1 // no in-flight write outlived the power loss
 		case o.write && o.landed > 0:
 			h.Settled = c.settledBy(o)
 		case o.write && !c.w.oracle.whole && o.outcome != refused:
@@ -78,8 +78,8 @@ func (c *clients) check() {
 	}
 }
 
-// settledBy returns when a write of unknown outcome that is in the log had happened
-// at the latest: when a later one of its key was answered.
+// latestEffectTime returns the time by which o, a logged write with an unknown outcome, must have taken effect: the
+// earliest reply to a later write of the same key.
 func (c *clients) settledBy(o *operation) int64 {
 	at := int64(math.MaxInt64)
 	for _, x := range c.ops[o.id:] {
@@ -90,19 +90,19 @@ func (c *clients) settledBy(o *operation) int64 {
 	return at
 }
 
-// state is the value of a key that expires; present is false if there is none.
+// expiringValue is the model state of an expiring key. present is false if the key does not exist.
 type state struct {
 	present bool
 	value   string
-	expire  int64 // milliseconds since 1970
+	expire  int64 // Unix milliseconds
 }
 
-// bulk is the reply to GET.
+// bulk returns the reply to GET.
 func (s state) bulk() string { return history.Bulk(s.value) }
 
-// timedStep judges an operation on a key that expires.
+// timedStep is the model's step function for an operation on an expiring key.
 func (o *operation) timedStep(before any) (fits bool, next any) {
-	s, _ := before.(state) // at first there is none
+	s, _ := before.(state) // the initial state has another type and means "absent"
 	if !o.write {
 		return mayShow(s, o), s
 	}

@@ -7,9 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestALeaderThatWasStoppedInTheMiddleOfAReadServesNothingStale stops leaders right
-// after they found their lease to hold, for longer than the lease, while the others
-// elect a new leader and write. A machine that sleeps stops its monotonic clock as well.
+// TestLeaderPausedDuringReadServesNoStaleData pauses a leader right after its lease check, for longer than the lease,
+// while the other replicas elect a new leader and accept writes. Suspending the machine also stops its monotonic clock.
 func TestALeaderThatWasStoppedInTheMiddleOfAReadServesNothingStale(t *testing.T) {
 	for _, kind := range []string{"stop in a read", "sleep in a read"} {
 		t.Run(kind, func(t *testing.T) {

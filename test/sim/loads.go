@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// load is a kind of clients that only some runs have. The schedules of old failures name
-// none: a client more changes when everything else happens.
+// workload is an optional group of clients. Older regression schedules enable none, because an extra client changes the
+// timing of everything else.
 type load struct {
 	name    string
 	clients int
-	// next lets a client do the next thing. It calls again when that is done.
+	// next runs a client's next operation and calls scheduleNext when it is done.
 	next func(c *clients, client int, random *rand.Rand, p *process, again func())
 }
 
@@ -26,7 +26,7 @@ var loads = []load{
 	{"wide", 3, (*clients).nextWide},
 }
 
-// startLoads starts the clients of all loads that the run has.
+// startWorkloads starts the clients of the workloads enabled for this run.
 func (c *clients) startLoads() {
 	client := clientCount + transactorCount
 	for _, l := range loads {
@@ -39,7 +39,7 @@ func (c *clients) startLoads() {
 	}
 }
 
-// nextOf lets a client of a load go on, on any node.
+// nextOf runs the next operation of one of l's clients on a random node.
 func (c *clients) nextOf(l load, client int) {
 	if c.resting {
 		return

@@ -8,18 +8,17 @@ import (
 	"github.com/ringkv/ringkv/test/history"
 )
 
-// loss is a power loss of all machines of a cluster that syncs by interval. Each
-// partition may lose what was written last, for no longer than the interval, and goes on
-// from what comes before: the end of its log is gone, and nothing from its middle.
+// powerLoss describes a cluster-wide power loss under interval sync. Each partition may lose up to one interval of its
+// most recent writes and continues from there: it loses a suffix of its log, never entries in the middle.
 type loss struct {
-	at int64 // true time; 0: there was none
-	// since is from when on writes may be lost.
+	at int64 // simulated time; 0 if there was no power loss
+	// since is the time from which writes may be lost.
 	since int64
-	terms map[uint32]uint64 // by partition, of the newest entry before
-	// cuts is where the log goes on, by partition: what was there and behind it is gone.
+	terms map[uint32]uint64 // by partition, the term of the last entry before the loss
+	// truncatedAt is the first lost index of each partition.
 	cuts map[uint32]uint64
-	// begins is the first entry after the loss. Before it, and behind the cut, may be what a
-	// leader had not got to a majority: what overwrote that was lost.
+	// firstNewIndex is each partition's first entry after the loss. Between truncatedAt and this index there may be
+	// entries that an earlier leader never committed, because the entries that overwrote them were lost.
 	begins map[uint32]uint64
 	gone   map[forgottenKey]entry
 }
@@ -29,8 +28,8 @@ type forgottenKey struct {
 	index     uint64
 }
 
-// expectLoss prepares for a power loss of all machines. It tells whether there may be one:
-// only once in a run, and not while a process is stopped or has ended, which cannot sync.
+// preparePowerLoss prepares for a cluster-wide power loss and reports whether one is allowed. There is at most one per
+// run, and none while a process is paused or down and so cannot sync.
 func (o *oracle) expectLoss() bool {
 	if o.loss.at > 0 || len(o.w.config.Loads) > 0 {
 		return false
@@ -43,8 +42,7 @@ func (o *oracle) expectLoss() bool {
 		slowest = max(slowest, m.slow)
 	}
 	o.look()
-	// A sync begins after the interval at the latest, by a clock that is a bit slow, and
-	// takes its time.
+	// A sync starts within one interval, measured on a slightly slow clock, and then takes time to complete.
 	lag := 1100*time.Millisecond + 2*slowestSync*time.Duration(slowest)
 	o.loss = loss{at: o.w.now, since: o.w.now - int64(lag), terms: map[uint32]uint64{}, cuts: map[uint32]uint64{}, begins: map[uint32]uint64{}, gone: map[forgottenKey]entry{}}
 	for p, log := range o.logs {
@@ -52,17 +50,17 @@ func (o *oracle) expectLoss() bool {
 			o.loss.terms[p] = max(o.loss.terms[p], e.term)
 		}
 	}
-	o.rotten = true // a copy that knows more than the others is refused
+	o.rotten = true // a replica with a longer log than the others is quarantined
 	o.w.watchers.missed = true
 	clear(o.w.watchers.told)
 	return true
 }
 
-// slowestSync is how long a disk takes for a sync at most, if it is not slow.
+// maxSyncLatency is the longest that a sync takes on a disk that has not been slowed down.
 const slowestSync = 30 * time.Millisecond
 
-// shows tells whether an entry is the first that says where the log was cut. was is what
-// was seen at its index, if known.
+// revealsTruncation reports whether e is the first entry to show where the log was truncated. If known is set, was is
+// the entry previously seen at that index.
 func (l *loss) shows(partition uint32, index uint64, e entry, known bool, was entry) bool {
 	if l.at == 0 || l.begins[partition] > 0 {
 		return false
@@ -73,18 +71,18 @@ func (l *loss) shows(partition uint32, index uint64, e entry, known bool, was en
 	return l.cuts[partition] == 0 && (l.begins[partition] > 0 || known && !was.same(e))
 }
 
-// took tells whether an entry is one that a copy still has but others forgot.
+// lostEntry reports whether e is an entry that one replica still has but the others lost.
 func (l *loss) took(partition uint32, index uint64, e entry) bool {
 	gone, known := l.gone[forgottenKey{partition, index}]
 	return known && gone.same(e)
 }
 
-// excuses tells whether an acknowledged write may be gone.
+// mayHaveLost reports whether the power loss may have discarded the acknowledged write o.
 func (l *loss) excuses(o *operation) bool {
 	return l.at > 0 && (o.lost || o.ret >= l.since && o.ret <= l.at)
 }
 
-// forget takes out of the log what was lost.
+// truncate removes the lost entries, starting at index from, from the oracle's log.
 func (o *oracle) forget(partition uint32, from uint64) {
 	o.loss.cuts[partition] = from
 	o.times[partition] = 0
@@ -108,8 +106,8 @@ func (o *oracle) forget(partition uint32, from uint64) {
 	o.w.logf("partition %d goes on from entry %d after the power loss", partition, from)
 }
 
-// restore puts into the history what a power loss left: every key is as the writes left it
-// that are still in the log.
+// recordPowerLoss adds an operation to each key's history that resets the key to the result of the writes that survived
+// the power loss.
 func (c *clients) restore() {
 	l := &c.w.oracle.loss
 	if l.at == 0 || !c.w.oracle.whole {

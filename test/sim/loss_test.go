@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestAPowerLossOfAllWithSyncIntervalTakesTheEndOfLogsAndNothingElse kills processes one by
-// one, so that nodes sync at different times, and takes the power from all. Those that come
-// back first go on from what they have, and the last one may know more.
+// TestPowerLossOfAllNodesWithSyncIntervalLosesOnlyLogTail kills processes one by one, so that nodes sync at different
+// times, and then cuts the power to all of them. The first nodes to restart continue from their own logs, and the last
+// one may have a longer log.
 func TestAPowerLossOfAllWithSyncIntervalTakesTheEndOfLogsAndNothingElse(t *testing.T) {
 	cuts := 0
 	for seed := range uint64(8) {
@@ -25,8 +25,8 @@ func TestAPowerLossOfAllWithSyncIntervalTakesTheEndOfLogsAndNothingElse(t *testi
 	require.Positive(t, cuts, "acknowledged writes were lost, as they may be")
 }
 
-// TestAPowerLossOfOneWithSyncIntervalTakesNothing as long as the others are there. The
-// copies that have forgotten what they confirmed are made anew.
+// TestSingleNodePowerLossWithSyncIntervalLosesNothing checks that no write is lost while the other nodes stay up.
+// Replicas that lost acknowledged entries are rebuilt.
 func TestAPowerLossOfOneWithSyncIntervalTakesNothing(t *testing.T) {
 	for seed := range uint64(3) {
 		random := rand.New(rand.NewPCG(seed, 2))

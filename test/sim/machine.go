@@ -18,46 +18,46 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// machine is a seat: a disk, a clock, and the process that runs there, if any.
+// machine is a simulated host: a disk, a clock and at most one process.
 type machine struct {
 	w       *world
 	name    string
 	fs      *crashfs.FS
 	process *process
-	gone    bool             // it left the cluster for good
-	leaving bool             // it should
-	wipe    bool             // its volume is replaced before the next start
-	rate    float64          // of its monotonic clock
-	wall    int64            // how far its wall clock is off, in milliseconds
-	slow    int64            // factor of what its disk takes
-	old     bool             // it runs an earlier build
-	ids     []cluster.NodeID // that lived here; the last may live
+	gone    bool             // it has left the cluster permanently
+	leaving bool             // it is being decommissioned
+	wipe    bool             // replace the volume before the next start
+	rate    float64          // speed of the monotonic clock
+	wall    int64            // wall clock offset in milliseconds
+	slow    int64            // disk latency multiplier
+	old     bool             // it runs an earlier version
+	ids     []cluster.NodeID // every node that has run here, oldest first
 }
 
-// process is one life of a node. It is the node's driver.
+// process is one run of a node, from start to exit. It implements node.Driver.
 type process struct {
 	m       *machine
 	w       *world
-	node    *node.Node // nil while it opens
+	node    *node.Node // nil during startup
 	dead    bool
-	started int64 // true time
+	started int64 // simulated time
 
 	loops   []*loop
 	tasks   []*task
-	work    func() time.Duration // of the log
-	pending bool                 // work is wanted
-	workID  int                  // the newest schedule of work counts
+	work    func() time.Duration // performs the log's pending I/O
+	pending bool                 // the log has asked for a call to work
+	workID  int                  // invalidates previously scheduled calls to work
 	wire    *wire
 
-	stoppedUntil int64 // true time; the process gets no CPU until after it
-	stopIn       int   // readings of the clock until it is stopped; 0: never
+	stoppedUntil int64 // the process does not run until after this simulated time
+	stopIn       int   // clock reads until the next pause; 0 means never
 	stopFor      time.Duration
-	stopAfter    bool     // stop after the clock was read, not before
-	stopSleeps   bool     // it is the machine that stops: the monotonic clock stands still
-	sleep        [2]int64 // the last time that it did so, in true time
-	slept        int64    // for how long before that
-	stopInRead   bool     // stop in the next read that this process may serve
-	stopped      func()   // runs when it goes on; nil for nothing
+	stopAfter    bool     // pause after reading the clock instead of before
+	stopSleeps   bool     // suspend the machine, which stops the monotonic clock
+	sleep        [2]int64 // start and end of the last suspension, in simulated time
+	slept        int64    // total duration of earlier suspensions
+	stopInRead   bool     // pause during the next read that this process may serve
+	stopped      func()   // called when the pause ends; may be nil
 }
 
 var (
@@ -65,12 +65,12 @@ var (
 	_ replica.BothClocks = (*process)(nil)
 )
 
-// ended is what a process panics with when its machine goes down under it.
+// processExit is the panic value that unwinds a process when its machine goes down.
 type ended struct{ p *process }
 
 const dataDir = "/data"
 
-// start begins a life. A node that cannot open its volume stays down.
+// start starts a process on m. A node that cannot open its volume stays down.
 func (m *machine) start() {
 	if m.process != nil || m.gone {
 		return
@@ -106,13 +106,13 @@ func (m *machine) start() {
 	})
 }
 
-// fatal is the node's: its log cannot be written any more.
+// fatal is called by the node when its log can no longer be written.
 func (p *process) fatal(err error) {
 	p.w.logf("%s: the log has failed: %v", p.m.name, err)
 	panic(ended{p})
 }
 
-// run runs fn as this process, and ends the process where its machine went down.
+// run runs fn as this process, and crashes the process if its machine went down in the meantime.
 func (p *process) run(fn func()) {
 	if p.dead {
 		return
@@ -136,8 +136,7 @@ func (p *process) run(fn func()) {
 	fn()
 }
 
-// end takes the process away with everything that was not synced; keep is the
-// chance of every unsynced sector to be on the disk all the same.
+// crash ends the process and discards unsynced writes. keep is the probability that an unsynced sector survives anyway.
 func (p *process) end(keep float64) {
 	if p.dead {
 		return
@@ -146,7 +145,7 @@ func (p *process) end(keep float64) {
 	p.w.logf("%s crashed", p.m.name)
 }
 
-// kill ends the process alone: the machine goes on and knows what was written.
+// kill ends only the process. The machine stays up and keeps unsynced writes.
 func (p *process) kill() {
 	if !p.dead {
 		p.finish(p.m.fs.Kill())
@@ -164,8 +163,8 @@ func (p *process) finish(fs *crashfs.FS) {
 	p.w.network.ended(p)
 }
 
-// Monotonic implements replica.Clock. Reading the clock is where a process can be
-// stopped in the middle of what it does.
+// Monotonic implements replica.Clock. Clock reads are the points at which a process can be paused in the middle of an
+// event.
 func (p *process) Monotonic() int64 {
 	now, _ := p.Both()
 	return now
@@ -192,8 +191,7 @@ func (p *process) monotonic() int64 {
 
 func (p *process) wall() int64 { return epoch*1e6 + p.w.now + p.m.wall*1e6 }
 
-// stopHere stops the process as SIGSTOP would, in the middle of an event, while the
-// rest of the world goes on.
+// pause stops the process in the middle of an event, like SIGSTOP, while the rest of the simulation continues.
 func (p *process) stopHere() {
 	w := p.w
 	until := w.now + int64(p.stopFor)
@@ -206,7 +204,7 @@ func (p *process) stopHere() {
 	resumed := p.stopped
 	p.stopped = nil
 	if w.inStop {
-		return // another one is stopped in the middle of an event; this one stops behind its event
+		return // another process is paused mid-event, so this one pauses after its event
 	}
 	task := w.task
 	w.logf("%s is stopped for %v", p.m.name, p.stopFor)
@@ -225,14 +223,14 @@ func (p *process) stopHere() {
 // WallMillis implements replica.Clock.
 func (p *process) WallMillis() int64 { return p.wall() / 1e6 }
 
-// epoch is when the simulation starts, in milliseconds since 1970.
+// epoch is the start of the simulation in Unix milliseconds.
 const epoch = 1_700_000_000_000
 
 func (p *process) clockTime() time.Time {
 	return time.UnixMilli(epoch).Add(time.Duration(p.monotonic()))
 }
 
-// local turns a duration on the process's clock into true time.
+// toSimDuration converts a duration on the process's clock to simulated time.
 func (p *process) local(d time.Duration) time.Duration { return time.Duration(float64(d) / p.m.rate) }
 
 // AfterFunc implements node.Driver.
@@ -240,7 +238,7 @@ func (p *process) AfterFunc(d time.Duration, fn func()) {
 	p.w.after(p.local(d)+time.Microsecond, p, fn)
 }
 
-// loop is an event loop of a node.
+// loop is one of a node's event loops.
 type loop struct {
 	p      *process
 	round  func()
@@ -275,10 +273,11 @@ func (l *loop) now() {
 	l.round()
 }
 
-// roomy is the size of a volume that never gets full.
+// unlimitedDisk is the size of a volume that never fills up.
 const roomy = 1 << 40
 
-// Await implements node.Driver: what the node waits for is done at once. If that is room on its volume, the volume gets it.
+// Await implements node.Driver. It runs pending work immediately until done is closed, and grows the volume if the node
+// is waiting for disk space.
 func (p *process) Await(done <-chan struct{}) {
 	for i := range 1000 {
 		select {
@@ -302,7 +301,7 @@ func (p *process) Await(done <-chan struct{}) {
 	panic(fmt.Sprintf("%s waits for something that does not come", p.m.name))
 }
 
-// logHasWork is the log's: a disk takes its time.
+// logHasWork is called by the log. It schedules work after a simulated disk latency.
 func (p *process) logHasWork(work func() time.Duration) {
 	p.work = work
 	if p.pending {
@@ -335,7 +334,7 @@ func (p *process) workNow() {
 	}
 }
 
-// task is a coroutine of a process: something that may wait.
+// task is a coroutine that lets a process run blocking code.
 type task struct {
 	p     *process
 	next  func() (struct{}, bool)
@@ -360,7 +359,7 @@ func (p *process) begin(fn func()) {
 	t.resume()
 }
 
-// resume lets a task run until it waits again or ends.
+// resume runs the task until it parks or returns.
 func (t *task) resume() {
 	was := t.p.w.task
 	t.p.w.task, t.runs = t, true
@@ -370,15 +369,14 @@ func (t *task) resume() {
 	}
 }
 
-// park makes the task that runs wait for resume.
+// park suspends the running task until resume is called.
 func (t *task) park() {
 	if !t.yield(struct{}{}) {
 		panic(ended{t.p})
 	}
 }
 
-// abandon ends a task of a process that has ended. The one that brought the end
-// about unwinds by itself.
+// abandon unwinds a task whose process has exited. The task that caused the exit unwinds by itself.
 func (t *task) abandon() {
 	if t.runs {
 		return
@@ -396,7 +394,7 @@ func (t *task) abandon() {
 // Transport implements node.Driver.
 func (p *process) Transport(c transport.Config) node.Transport { return p.w.network.join(p, c) }
 
-// running returns the machine's node if it takes part in events now.
+// running returns the machine's node, or nil if it is down, starting or paused.
 func (m *machine) running() *node.Node {
 	if p := m.process; p != nil && !p.dead && p.node != nil && p.stoppedUntil < m.w.now {
 		return p.node
@@ -404,7 +402,7 @@ func (m *machine) running() *node.Node {
 	return nil
 }
 
-// logger writes what a node says into the world's log.
+// logger returns a logger that writes to the simulation's log.
 func (w *world) logger(name string) *slog.Logger {
 	if w.log == nil {
 		return slog.New(slog.DiscardHandler)

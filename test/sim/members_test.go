@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestAChangeOfMembersOutlivesAPowerLossOfAll takes the power from all machines right after
-// a change of members was applied, when nobody has on stable storage that it is committed.
-// Why an older configuration does no harm then is written in internal/kv/replica/hardstate.go.
+// TestMembershipChangeSurvivesPowerLossOfAllNodes cuts the power to all machines right after a membership change is
+// applied, before any replica has persisted its commit index. internal/kv/replica/hardstate.go explains why restarting
+// with the older configuration is safe.
 func TestAChangeOfMembersOutlivesAPowerLossOfAll(t *testing.T) {
 	c := Config{Seed: 1, Machines: 5, Partitions: 2, Replicas: 3, Duration: 2 * time.Minute}
 	for i, at := 0, calm; at < c.Duration; i, at = i+1, at+8*time.Second {
@@ -22,16 +22,15 @@ func TestAChangeOfMembersOutlivesAPowerLossOfAll(t *testing.T) {
 	require.Equal(t, len(c.Faults), r.Faults)
 }
 
-// TestACopyAloneGetsCompanyAndLosesItWhateverFails has partitions go from one copy to some
-// and back under load, while other things fail: a copy that is alone writes without asking
-// anybody, and has to stop that in time.
+// TestReplicationFactorChangesFromAndToOneUnderFaults moves partitions between one replica and several under load and
+// faults. A sole replica writes without consulting any peer, and must stop doing so in time.
 func TestACopyAloneGetsCompanyAndLosesItWhateverFails(t *testing.T) {
 	for seed := range uint64(4) {
 		c := Random(seed + 1)
 		c.Machines, c.Partitions, c.Replicas, c.Interval, c.Segment = 4, 4, 1, false, 0
 		c.Duration, c.FaultEvery = time.Minute, 1500*time.Millisecond
 		c.Faults = schedule(c)
-		for at := calm; at < c.Duration; at += 250 * time.Millisecond { // it only changes what is whole
+		for at := calm; at < c.Duration; at += 250 * time.Millisecond { // applies only while healthy
 			wanted := []int{3, 1, 2, 1}[at/(5*time.Second)%4]
 			c.Faults = append(c.Faults, Fault{At: at, Kind: "replication factor", N: wanted - 1})
 		}

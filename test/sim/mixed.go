@@ -17,12 +17,12 @@ import (
 type mixedLoad struct {
 	w        *world
 	workload mixed.Workload
-	sets     []*mixed.KeySet // when the load has ended
+	sets     []*mixed.KeySet // set when the load has ended
 	servers  map[*process]*resp.Server
 	summary  mixed.Summary
 }
 
-// The clients send at almost the same instant, once in a period: that gives many conflicts for few operations.
+// All clients send at almost the same instant once per period, which produces many conflicts from few operations.
 const (
 	mixedPeriod = 80 * time.Millisecond
 	mixedJitter = 12 * time.Millisecond
@@ -50,7 +50,7 @@ func (m *mixedLoad) next(client int) {
 	})
 }
 
-// readBack reads all keys once more, when the cluster is healed and the clients rest.
+// readBack reads all keys once more after the cluster has recovered and the clients have stopped.
 func (m *mixedLoad) readBack() {
 	m.sets = m.workload.Drain()
 	left := len(m.sets)
@@ -89,7 +89,7 @@ func (m *mixedLoad) check() {
 	}
 }
 
-// send carries out a request on a new connection.
+// send runs a request on a new connection.
 func (m *mixedLoad) send(p *process, request *mixed.Request, done func(answered bool)) {
 	c := &connection{p: p, request: request, done: done}
 	pipeline := request.Send(time.Duration(m.w.now))
@@ -111,7 +111,7 @@ type connection struct {
 	done    func(answered bool)
 }
 
-// send runs as the server's process.
+// send must run as the server's process.
 func (c *connection) send(pipeline []byte) {
 	c.session.Send(pipeline)
 	c.proceedIn(5 * time.Millisecond) // as the server's drivers do, so that early replies do not wait for late ones
@@ -119,7 +119,7 @@ func (c *connection) send(pipeline []byte) {
 
 func (c *connection) proceedIn(d time.Duration) { c.p.w.after(d, c.p, c.session.Proceed) }
 
-// Write takes replies from the server.
+// Write receives replies from the server.
 func (c *connection) Write(replies []byte) (int, error) {
 	w := c.p.w
 	if c.request == nil || c.p.dead || c.p.m.fs.Stopped() {

@@ -13,19 +13,20 @@ import (
 
 var onlyMixed = flag.Bool("mixed", false, "give every new seed the mixed workload, instead of the optional loads")
 
-// withMixed adds the mixed workload to every second seed. Random does not, so that the fixed seeds of other tests stay
-// the runs that they were chosen for.
+// withMixed adds the mixed workload to every second seed. Random does not, so that the fixed seeds of other tests keep
+// producing the runs they were chosen for.
 func withMixed(c Config) Config {
 	if *onlyMixed {
 		c.Mixed, c.Loads, c.Interval, c.Segment = true, nil, false, 0
 		c.Splits = c.Splits || c.Seed%3 == 0
 		return c
 	}
-	c.Mixed = c.Seed%2 == 0 && !c.Interval // a power loss may take acknowledged writes there
+	c.Mixed = c.Seed%2 == 0 && !c.Interval // with Interval, a power loss may lose acknowledged writes
 	return c
 }
 
-// TestMixedWorkloadIsStrictlySerializable runs fixed seeds without faults: the bugs between features need none.
+// TestMixedWorkloadIsStrictlySerializable runs fixed seeds without faults, since bugs in feature interactions do not
+// need any.
 func TestMixedWorkloadIsStrictlySerializable(t *testing.T) {
 	var all mixed.Summary
 	for seed, partitions := range []int{1, 4, 4} {
@@ -45,7 +46,8 @@ func TestMixedWorkloadIsStrictlySerializable(t *testing.T) {
 	require.Greater(t, all.Answered, 50*(all.Refused+all.Unknown))
 }
 
-// TestMixedWorkloadRepeats fails if the Redis server brings a goroutine, a timer or a random number of its own into a run.
+// TestMixedWorkloadIsDeterministic fails if the Redis server uses a goroutine, timer or random source that the
+// simulation does not control.
 func TestMixedWorkloadRepeats(t *testing.T) {
 	c := Config{Seed: 1, Machines: 4, Partitions: 4, Replicas: 3, Duration: 20 * time.Second, FaultEvery: time.Second, Mixed: true}
 	a, b := Run(c), Run(c)

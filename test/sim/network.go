@@ -16,22 +16,21 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/transport"
 )
 
-// network carries frames between processes. A connection behaves like TCP: what is
-// sent on it arrives in order, or the connection breaks. Raft messages can be lost,
-// doubled and overtaken on top of that, which Raft allows.
+// network carries frames between processes. A connection behaves like TCP: frames arrive in order or the connection
+// breaks. Raft messages may also be dropped, duplicated and reordered, which Raft tolerates.
 type network struct {
 	w     *world
-	cut   map[[2]string]int64 // from, to: nothing passes before this time
-	loss  float64             // of Raft frames
-	chaos float64             // chance of a Raft frame to be doubled or to come late
+	cut   map[[2]string]int64 // by sender and receiver: when the link is restored
+	loss  float64             // probability that a Raft frame is dropped
+	chaos float64             // probability that a Raft frame is duplicated or delayed
 }
 
 const (
-	deadAfter    = 2 * time.Second // of silence, a connection is given up
+	deadAfter    = 2 * time.Second // a connection that is silent for this long is closed
 	keepInterval = 50 * time.Millisecond
 )
 
-// wire is a node's transport.
+// simTransport is a node's transport on the simulated network.
 type wire struct {
 	p      *process
 	config transport.Config
@@ -39,21 +38,21 @@ type wire struct {
 	closed bool
 }
 
-// peer is what a node has with another one.
+// peer is a node's connection state for one other node.
 type peer struct {
 	id      cluster.NodeID
-	address string  // "": not one of SetPeers
-	out, in *stream // nil: no connection
-	told    bool    // that requests may be lost
+	address string  // "" if SetPeers did not list the peer
+	out, in *stream // nil if not connected
+	told    bool    // the node was told that requests may be lost
 	retryAt int64
 }
 
-// stream is a connection in one direction.
+// stream is a one-way connection.
 type stream struct {
 	from, to *process
 	dead     bool
-	healthy  int64 // when it last was
-	last     int64 // arrival of the last frame
+	healthy  int64 // last time both ends were reachable
+	last     int64 // arrival time of the last frame
 	queue    [][]byte
 }
 
@@ -70,7 +69,7 @@ func (n *network) join(p *process, c transport.Config) *wire {
 
 func (n *network) blocked(from, to string) bool { return n.cut[[2]string{from, to}] > n.w.now }
 
-// passes tells whether packets get from a to b and back, and both would answer.
+// reachable reports whether a and b are both running and packets pass in both directions.
 func (n *network) passes(a, b *process) bool {
 	return !a.dead && !b.dead && a.stoppedUntil < n.w.now && b.stoppedUntil < n.w.now &&
 		!n.blocked(a.m.name, b.m.name) && !n.blocked(b.m.name, a.m.name)
@@ -102,7 +101,7 @@ func (t *wire) peer(id cluster.NodeID) *peer {
 	return t.peers[id]
 }
 
-// keep connects to peers and gives up connections that are silent.
+// maintainConns dials disconnected peers and closes silent connections.
 func (t *wire) keep() {
 	w := t.p.w
 	for _, id := range slices.Sorted(maps.Keys(t.peers)) {
@@ -123,7 +122,7 @@ func (t *wire) keep() {
 	}
 }
 
-// dial connects, if the peer is there and knows the cluster.
+// dial connects to p if it is reachable and belongs to the same cluster.
 func (t *wire) dial(p *peer) {
 	w := t.p.w
 	m := w.machine(p.address)
@@ -149,7 +148,7 @@ func (t *wire) dial(p *peer) {
 	t.config.Handler.Connected(p.id)
 }
 
-// tear breaks the connection for both ends.
+// close breaks the connection at both ends.
 func (s *stream) tear() {
 	if s.dead {
 		return
@@ -170,7 +169,7 @@ func (s *stream) tear() {
 	}
 }
 
-// lost tells the node once that requests on the link may be lost.
+// reportLoss tells the node, once per disconnection, that in-flight requests may be lost.
 func (p *peer) lost(w *world, owner *process, linked bool) {
 	if linked && !p.told {
 		p.told = true
@@ -179,7 +178,7 @@ func (p *peer) lost(w *world, owner *process, linked bool) {
 	}
 }
 
-// ended tears the connections of a process that is no more.
+// disconnect closes the connections of a process that has exited.
 func (n *network) ended(p *process) {
 	if p.wire == nil {
 		return
@@ -194,7 +193,7 @@ func (n *network) ended(p *process) {
 	}
 }
 
-// send puts a frame on the way. Raft frames may be lost, doubled or overtaken.
+// send queues a frame for delivery. Raft frames may be dropped, duplicated or reordered.
 func (s *stream) send(frame []byte, raft bool) {
 	n := s.from.w.network
 	random := n.w.random("net " + s.from.m.name + " " + s.to.m.name)
@@ -218,7 +217,7 @@ func (s *stream) send(frame []byte, raft bool) {
 	n.w.at(s.last, s.to, s.pump)
 }
 
-// pump lets the first frame of the queue arrive, if the line is up.
+// deliverNext delivers the first queued frame, or retries later if the link is blocked.
 func (s *stream) pump() {
 	n := s.from.w.network
 	if s.dead || len(s.queue) == 0 {
@@ -244,8 +243,7 @@ func (s *stream) arrive(frame []byte) {
 	}
 }
 
-// open returns the connection to a node, or nil. A machine that has just gone down
-// sends nothing any more.
+// open returns the outgoing stream to a node, or nil. A machine that has just gone down cannot send.
 func (t *wire) open(to cluster.NodeID) *stream {
 	if p := t.peers[to]; p != nil && !t.closed && !t.p.m.fs.Stopped() {
 		return p.out
@@ -303,7 +301,7 @@ func (t *wire) SendLeading(to cluster.NodeID, news []cluster.Leadership) {
 	}
 }
 
-// SendSnapshot implements node.Transport. It is called by a task.
+// SendSnapshot implements node.Transport. It must be called from a task.
 func (t *wire) SendSnapshot(ctx context.Context, to cluster.NodeID, header transport.SnapshotHeader, body io.Reader) error {
 	w := t.p.w
 	encoded, err := transport.EncodeSnapshot(&header, body)

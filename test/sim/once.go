@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// onceKeys is how many counters are incremented with idempotency keys.
+// idempotentKeys is the number of counters that are incremented with idempotency keys.
 const onceKeys = 2
 
-// nextOnce increments a counter by a write with an idempotency key, which is sent again
-// and again, to any node, also while an earlier one is under way. In the history of the
-// counter that is one increment, whatever became of each of them.
+// nextIdempotentWrite reads a counter or increments it with an idempotency key. The increment is sent repeatedly to
+// random nodes, possibly while an earlier attempt is in flight. The history records one increment, whatever happens to
+// the attempts.
 func (c *clients) nextOnce(client int, random *rand.Rand, p *process, again func()) {
 	key := "once" + strconv.Itoa(random.IntN(onceKeys))
 	if random.IntN(3) == 0 {
@@ -33,9 +33,8 @@ func (c *clients) nextOnce(client int, random *rand.Rand, p *process, again func
 	c.attempt(o, random, 1+random.IntN(4), again)
 }
 
-// attempt sends a write to a node, and after a while to another one, until one has
-// answered or it was sent often enough. It is sent a last time after it was answered, now
-// and then.
+// attempt sends o to a random node and retries after a delay until it succeeds or has been sent the given number of
+// times. It sometimes resends a write that has already succeeded.
 func (c *clients) attempt(o *operation, random *rand.Rand, times int, done func()) {
 	if p := c.w.machines[random.IntN(len(c.w.machines))].process; p != nil && p.node != nil {
 		c.request(p, o.spec, o.raw, func() {}, func(reply string) { c.hearAgain(o, reply) })
@@ -49,9 +48,8 @@ func (c *clients) attempt(o *operation, random *rand.Rand, times int, done func(
 	})
 }
 
-// hearAgain takes one of the answers to a write that was sent several times. All of them
-// are the same, with the same version. An error says of one sending that it did nothing, or
-// that nobody knows.
+// recordAttemptReply records the reply to one attempt of an idempotent write. All successful replies must be identical,
+// including the version. An error only means that this attempt had no effect or an unknown outcome.
 func (c *clients) hearAgain(o *operation, reply string) {
 	switch {
 	case strings.HasPrefix(reply, "-KEYREUSED"):
@@ -66,7 +64,7 @@ func (c *clients) hearAgain(o *operation, reply string) {
 	}
 }
 
-// numberIn turns the answer to an increment into that of INCRBY.
+// toIntegerReply converts the reply to an increment into the reply that INCRBY would give.
 func (c *clients) numberIn(o *operation, reply string) string {
 	results, err := operations.DecodeResults([]byte(reply))
 	if err != nil || len(results) != 1 || results[0].Status != operations.OpDone {

@@ -12,9 +12,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// operator runs a coordinator. The coordinator's code blocks in its calls, so it has
-// a goroutine, but that one and the simulation's never run at the same time: the
-// one waits until the other has come to its next call.
+// operator runs a coordinator. The coordinator makes blocking calls, so it runs on its own goroutine, but never
+// concurrently with the simulation: each waits until the other hands back control.
 type operator struct {
 	w     *world
 	name  string
@@ -31,7 +30,7 @@ type passEnd struct {
 	err    error
 }
 
-// adminCall is a call on its way to a node.
+// adminCall is an in-flight call to a node.
 type adminCall struct {
 	seat  string
 	do    func(ctx context.Context, a cluster.Admin) error
@@ -47,14 +46,14 @@ func (w *world) startOperator(name string) *operator {
 		Store: operatorStore{o}, Dial: func(s coordinator.Seat) cluster.Admin { return remote{o: o, seat: s.Name} },
 		Clock: func() time.Time { return time.UnixMilli(epoch + w.now/1e6) }, Sequential: true, CallTimeout: time.Hour,
 		NewClusterID: func() string { return fmt.Sprintf("%016x", ids.Uint64()) }, Logger: w.logger(name),
-		Limits: coordinator.Limits{Undivided: !w.config.Splits}, // some of what is judged has its order from one log
+		Limits: coordinator.Limits{Undivided: !w.config.Splits}, // some checks take their order from a single log
 	})
 	w.operator = append(w.operator, o)
 	w.after(between(w.random(name), 0, 500*time.Millisecond), nil, o.pass)
 	return o
 }
 
-// pass begins a pass of the coordinator.
+// pass starts a reconciliation pass.
 func (o *operator) pass() {
 	if o.dead {
 		return
@@ -68,7 +67,7 @@ func (o *operator) pass() {
 	o.proceed()
 }
 
-// proceed lets the coordinator run to its next call or to the end of its pass.
+// proceed runs the coordinator until it makes its next call or finishes its pass.
 func (o *operator) proceed() {
 	select {
 	case c := <-o.calls:
@@ -85,14 +84,14 @@ func (o *operator) proceed() {
 	}
 }
 
-// crash ends the coordinator wherever it is: a call under way may have been made.
+// crash stops the coordinator at once. An in-flight call may still take effect.
 func (o *operator) crash() {
 	o.dead = true
 	o.w.operator = slices.DeleteFunc(o.w.operator, func(x *operator) bool { return x == o })
 	o.w.logf("%s crashed", o.name)
 }
 
-// carry takes a call over the network and its answer back.
+// deliver sends a call and its reply over the simulated network.
 func (o *operator) carry(c *adminCall) {
 	w := o.w
 	random := w.random(o.name)
@@ -132,7 +131,7 @@ func (o *operator) carry(c *adminCall) {
 	})
 }
 
-// remote is a node as the coordinator sees it.
+// adminClient is the coordinator's client for one node.
 type remote struct {
 	o    *operator
 	seat string
@@ -209,13 +208,13 @@ func (r remote) ForceSoleVoter(_ context.Context, q cluster.SoleVoter) error {
 // Drain implements cluster.Admin.
 func (r remote) Drain(context.Context) error { return errors.New("nobody drains from here") }
 
-// recordStore is where all coordinators keep the record: what was saved stays.
+// recordStore holds the record that all coordinators share. It never loses a write.
 type recordStore struct {
 	record  *coordinator.Record
 	version int
 }
 
-// operatorStore is the store as one coordinator sees it.
+// operatorStore is one coordinator's view of the recordStore.
 type operatorStore struct{ o *operator }
 
 // Load implements coordinator.Store.
@@ -243,7 +242,7 @@ func (s operatorStore) Save(_ context.Context, r *coordinator.Record) error {
 	return nil
 }
 
-// spec is what is wanted of the cluster now.
+// spec returns the current desired state of the cluster.
 func (w *world) spec() coordinator.Spec {
 	s := coordinator.Spec{
 		ReplicationFactor: w.replicas, Partitions: w.config.Partitions, VirtualNodes: 32,
@@ -268,7 +267,7 @@ func (w *world) spec() coordinator.Spec {
 	return s
 }
 
-// afterPass takes away the machines that may go.
+// afterPass removes the machines that the coordinator reports as removable.
 func (w *world) afterPass(o *operator) {
 	for _, r := range o.last.Removable {
 		if m := w.machine(r.Seat); m != nil && m.leaving && !m.gone {

@@ -18,23 +18,23 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// oracle sees everything at once and says when a promise is broken.
+// oracle inspects the internal state of all nodes and fails the run when an invariant is violated.
 type oracle struct {
 	w       *world
-	leaders map[termKey]uint64            // who led a term
-	homes   map[replicaKey]cluster.NodeID // where a replica ID lives; it has one home for ever
-	removed map[heldKey]uint64            // the highest replica ID that a node confirmed to have removed
-	logs    map[uint32]map[uint64]entry   // what was applied at each index
-	last    map[uint32]uint64             // the highest index that was applied
-	members map[uint32]uint64             // the newest configuration that a replica had
-	states  map[stateKey]uint64           // hash of the state by revision
-	times   map[uint32]int64              // of the newest batch that was applied, in milliseconds since 1970
+	leaders map[termKey]uint64            // the leader of each term
+	homes   map[replicaKey]cluster.NodeID // the node of each replica ID, which must never change
+	removed map[heldKey]uint64            // the highest replica ID whose removal a node confirmed
+	logs    map[uint32]map[uint64]entry   // the entry applied at each index
+	last    map[uint32]uint64             // the highest applied index
+	members map[uint32]uint64             // index of the newest configuration seen
+	states  map[stateKey]uint64           // state hash by revision
+	times   map[uint32]int64              // timestamp of the newest applied batch, in Unix milliseconds
 	seen    map[*replica.Replica]*view
 	turns   turns
 	loss    loss
-	whole   bool // every applied entry was seen
-	rotten  bool // a replica may be refused
-	damaged bool // what was on stable storage was taken away
+	whole   bool // no applied entry was missed
+	rotten  bool // a replica may legitimately be quarantined
+	damaged bool // a fault has destroyed synced data
 	checks  int
 }
 
@@ -56,20 +56,20 @@ type heldKey struct {
 type stateKey struct {
 	partition uint32
 	revision  uint64
-	users     uint64 // their revision, in states
-	documents uint64 // a hash of them, in states
+	users     uint64 // revision of the users; used only in oracle.states
+	documents uint64 // hash of the metadata; used only in oracle.states
 }
 
 type entry struct {
 	term uint64
 	sum  uint32
-	seen int64        // true time
-	ops  []*operation // that it carries
+	seen int64        // simulated time
+	ops  []*operation // the client operations in the entry
 }
 
 func (e entry) same(as entry) bool { return e.term == as.term && e.sum == as.sum }
 
-// view is how far the oracle has looked at a replica.
+// replicaCursor records how far the oracle has checked a replica.
 type view struct{ applied, revision uint64 }
 
 func newOracle(w *world) *oracle {
@@ -87,7 +87,7 @@ func (o *oracle) watch() {
 	o.w.after(lookInterval, nil, o.watch)
 }
 
-// leads takes note of a message that only a leader sends.
+// recordLeader records the sender of a leader-only message and checks that the term has no other leader.
 func (o *oracle) leads(p *process, partition uint32, term, from uint64) {
 	k := termKey{partition, term}
 	if was := o.leaders[k]; was != 0 && was != from {
@@ -97,7 +97,7 @@ func (o *oracle) leads(p *process, partition uint32, term, from uint64) {
 	o.lives(p, partition, from)
 }
 
-// lives checks that a replica is where it always was, and was not removed.
+// checkPlacement verifies that a replica ID has not moved to another node or reappeared after its removal.
 func (o *oracle) lives(p *process, partition uint32, id uint64) {
 	if p.node == nil {
 		return
@@ -112,11 +112,11 @@ func (o *oracle) lives(p *process, partition uint32, id uint64) {
 	}
 }
 
-// cannotStart judges why a node does not come up.
+// checkStartError fails the run unless an injected fault explains why the node did not start.
 func (o *oracle) cannotStart(m *machine, err error) {
 	switch {
 	case errors.Is(err, syscall.EIO) || errors.Is(err, syscall.ENOSPC):
-		o.w.restart(m, time.Second) // the next try may find the disk well
+		o.w.restart(m, time.Second) // the disk may have recovered by then
 		return
 	case !o.rotten:
 		o.w.fail("%s cannot start: %v", m.name, err)
@@ -136,8 +136,8 @@ func (o *oracle) look() {
 	o.w.users.look()
 }
 
-// lookAtConfirmed checks that what leaders count as confirmed is there: a copy that says
-// that it has an entry, and has another one, makes majorities that are none.
+// checkMatchIndexes verifies that each follower has the entry that its leader counts as acknowledged. A follower that
+// acknowledges one entry but stores another would create a false majority.
 func (o *oracle) lookAtConfirmed() {
 	if o.damaged {
 		return
@@ -177,7 +177,7 @@ func (o *oracle) lookAtConfirmed() {
 	}
 }
 
-// lookAt compares a node's replicas with all that was seen before.
+// inspectProcess checks a node's replicas against everything observed so far.
 func (o *oracle) lookAt(p *process) {
 	for _, r := range p.node.Replicas() {
 		s := r.Status()
@@ -187,8 +187,8 @@ func (o *oracle) lookAt(p *process) {
 			}
 			continue
 		}
-		// One that was made and never became a member is nobody yet: its ID goes
-		// to another node if the coordinator changes its mind.
+		// A replica that never became a member does not own its ID yet: the coordinator may give the ID to another node
+		// if its plan changes.
 		if s.State != cluster.ReplicaEmpty {
 			o.lives(p, r.Partition(), r.ID())
 		}
@@ -206,7 +206,7 @@ func (o *oracle) lookAt(p *process) {
 	}
 }
 
-// lookAtMembers notices a configuration that nobody has had before.
+// observeConfig triggers world.membersChanged when a new configuration first appears.
 func (o *oracle) lookAtMembers(s *cluster.ReplicaStatus) {
 	was := o.members[s.Partition]
 	o.members[s.Partition] = max(was, s.Config.Index)
@@ -229,7 +229,7 @@ func (o *oracle) lookAtEntries(p *process, r *replica.Replica, v *view, applied 
 	if first <= min(applied, g.LastIndex()) {
 		es, err := g.Entries(first, min(applied, g.LastIndex())+1, 1<<30)
 		if errors.Is(err, crashfs.ErrStopped) {
-			return // the machine went down before anybody could look
+			return // the machine went down before the entries could be read
 		}
 		if err != nil {
 			o.w.fail("%s: entries %d to %d of partition %d cannot be read: %v", p.m.name, first, applied, r.Partition(), err)
@@ -256,7 +256,7 @@ func (o *oracle) lookAtEntries(p *process, r *replica.Replica, v *view, applied 
 	}
 	for i := o.last[r.Partition()] + 1; i <= applied; i++ {
 		if _, known := log[i]; !known && i > 1 {
-			o.whole = false // it came and was compacted between two looks
+			o.whole = false // applied and compacted between two inspections
 		}
 	}
 	o.last[r.Partition()] = max(o.last[r.Partition()], applied)
@@ -264,7 +264,7 @@ func (o *oracle) lookAtEntries(p *process, r *replica.Replica, v *view, applied 
 	o.checks++
 }
 
-// landed settles the operations that an entry carries, and returns them.
+// recordOps records the log position of the client operations in e and returns them.
 func (o *oracle) landed(partition uint32, e wal.Entry) (ops []*operation) {
 	if raftpb.EntryType(e.Kind) != raftpb.EntryNormal || len(e.Data) == 0 {
 		return nil
@@ -301,7 +301,7 @@ func (o *oracle) landed(partition uint32, e wal.Entry) (ops []*operation) {
 
 func (o *oracle) lookAtState(p *process, r *replica.Replica, v *view) {
 	if o.loss.at > 0 {
-		return // a copy that goes on from what others forgot is not found out at once
+		return // a replica that kept entries the others lost is not detected immediately
 	}
 	st := r.Store()
 	st.RLock()
@@ -318,7 +318,7 @@ func (o *oracle) lookAtState(p *process, r *replica.Replica, v *view) {
 	o.states[k] = hash
 }
 
-// atRest says what keeps all copies of a partition from being the same, or "".
+// divergence describes a difference between the replicas of a partition, or returns "" if there is none.
 func (o *oracle) atRest() string {
 	type content struct{ revision, hash uint64 }
 	contents := map[uint32]content{}
@@ -343,7 +343,7 @@ func (o *oracle) atRest() string {
 	return ""
 }
 
-// copies returns how many copies of each partition can serve.
+// runningReplicas returns the number of running replicas of each partition.
 func (o *oracle) copies() map[uint32]int {
 	copies := map[uint32]int{}
 	for _, m := range o.w.machines {
@@ -359,11 +359,10 @@ func (o *oracle) copies() map[uint32]int {
 	return copies
 }
 
-// near is how many entries a replica may be behind under load and still count as
-// having caught up.
+// maxLag is the number of entries that a replica may lag under load and still count as caught up.
 const near = 20
 
-// unsettled says what keeps the cluster from being at rest and whole, or "".
+// unhealthyReason returns why the cluster is not stable and fully replicated, or "" if it is.
 func (o *oracle) unsettled() string {
 	leaders := map[uint32]*cluster.ReplicaStatus{}
 	applied := map[replicaKey]uint64{}

@@ -10,12 +10,12 @@ import (
 	"github.com/ringkv/ringkv/test/history"
 )
 
-// queues are lists and sorted sets as the log has made them so far. An element is called by its
-// score and a number, such as 7-120, so those of a sorted set are in the order of their names.
+// queueModel is the state of the lists and sorted sets according to the log. An element's name is its score and a
+// number, such as 7-120, so a sorted set is ordered by name.
 type queues struct {
 	of     map[string][]string // elements by key
-	pushed map[string]int      // how often an element is in the log
-	took   map[string][]string // the replies to a call that took something, by its time-out
+	pushed map[string]int      // number of times each element was pushed in the log
+	took   map[string][]string // replies of successful pops, by the call's unique timeout
 }
 
 func newQueues() queues {
@@ -24,7 +24,7 @@ func newQueues() queues {
 
 func scoreOf(element string) string { return element[:1] }
 
-// isElement tells whether a line of a reply is an element. Names of queues begin with letters.
+// isElement reports whether a line of a reply is an element. Queue names, in contrast, begin with a letter.
 func isElement(line string) bool {
 	score, number, _ := strings.Cut(line, "-")
 	_, err := strconv.Atoi(number)
@@ -36,7 +36,7 @@ func elementsIn(reply string) []string {
 	return slices.DeleteFunc(strings.Split(reply, "\r\n"), func(line string) bool { return !isElement(line) })
 }
 
-// execute does what a command of the log does to the queues.
+// execute applies a logged command to the model.
 func (q *queues) execute(args [][]byte) {
 	switch name := strings.ToUpper(string(args[0])); name {
 	case "LPUSH", "RPUSH":
@@ -52,7 +52,7 @@ func (q *queues) execute(args [][]byte) {
 	case "RINGKV.TAKE":
 		program, _ := catalog.Commands.Lookup(args[0]).Program(args)
 		inner, _ := program.Next(nil)
-		words := make([]string, len(inner)-1) // the first is the protocol of the reply
+		words := make([]string, len(inner)-1) // inner[0] is the reply's protocol version
 		for i := range words {
 			words[i] = string(inner[i+1])
 		}
@@ -71,7 +71,7 @@ func (q *queues) add(key, element string, left bool) {
 	}
 }
 
-// take executes a call that may wait, and returns its reply, or "" if it finds nothing.
+// take executes a blocking pop and returns its reply, or "" if the queues are empty.
 func (q *queues) take(args []string) string {
 	keys, count, right := args[1:len(args)-1], 1, args[0] == "BRPOP"
 	switch args[0] {
@@ -106,7 +106,7 @@ func (q *queues) take(args []string) string {
 	return ""
 }
 
-// pop takes up to n elements from an end.
+// pop removes up to n elements from one end of a queue.
 func (q *queues) pop(key string, n int, right bool) []string {
 	all := q.of[key]
 	n = min(n, len(all))

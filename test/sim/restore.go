@@ -15,19 +15,19 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// kept is the backup that a cluster begins with, and a bucket that often fails.
+// memBackup is an unreliable in-memory bucket that holds the backup from which the cluster is restored.
 type kept struct {
-	bucket.Bucket // nil: nothing asks for more than is here
+	bucket.Bucket // nil; the remaining methods are never called
 	w             *world
 	random        *rand.Rand
 	objects       map[string][]byte
 	values        map[string]string
-	revision      uint64 // the highest of the old cluster
+	revision      uint64 // the highest revision of the source cluster
 }
 
 const keptName = "first"
 
-// keep makes the backup of another cluster, with another number of partitions.
+// createBackup creates a backup of another cluster with a random number of partitions.
 func (w *world) keep() {
 	k := &kept{w: w, random: w.random("backup"), objects: map[string][]byte{}, values: map[string]string{}}
 	w.kept = k
@@ -50,7 +50,7 @@ func (w *world) keep() {
 			return err
 		})
 		if err != nil {
-			panic(err) // it is in memory
+			panic(err) // in-memory writes cannot fail
 		}
 		snapshot.Release()
 		m.Partitions = append(m.Partitions, p)
@@ -84,10 +84,10 @@ func (k *kept) Get(_ context.Context, name string) (io.ReadCloser, error) {
 // String implements bucket.Bucket.
 func (k *kept) String() string { return "memory" }
 
-// openKept is the nodes' way to the bucket.
+// openBackup gives a node access to the bucket.
 func (w *world) openKept(cluster.BackupPlace) (bucket.Bucket, error) { return w.kept, nil }
 
-// wish is what the coordinator is told of the backup.
+// restoreSpec returns the restore request for the coordinator, or nil if there is no backup.
 func (k *kept) wish() *cluster.Restore {
 	if k == nil {
 		return nil
@@ -95,8 +95,8 @@ func (k *kept) wish() *cluster.Restore {
 	return &cluster.Restore{Backup: "old/" + keptName}
 }
 
-// check looks for all that was in the backup in all copies, and for writes that got a version of
-// the old cluster.
+// check verifies that every replica has its keys from the backup, and that no new write reused a version of the source
+// cluster.
 func (k *kept) check() {
 	if k == nil {
 		return

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// TestAClusterBeginsWithABackupWhateverFails: machines, coordinators and the bucket do from the first
-// moment on.
+// TestRestoreFromBackupUnderFaults restores a cluster while machines, coordinators and the bucket fail from the very
+// start.
 func TestAClusterBeginsWithABackupWhateverFails(t *testing.T) {
 	first := uint64(time.Now().UnixNano()) % 1e12
 	if *seed != 0 {
@@ -16,7 +16,7 @@ func TestAClusterBeginsWithABackupWhateverFails(t *testing.T) {
 	limit := *budget / 8
 	for start, n := time.Now(), uint64(0); n == 0 || *seed == 0 && time.Since(start) < limit; n++ {
 		c := Random(first + n)
-		// No cuts: they need a cluster that serves.
+		// Snapshots are off because they need a cluster that is already serving.
 		c.Duration, c.Restored, c.Cuts = 15*time.Second, true, false
 		c.Faults = schedule(c)
 		random := rand.New(rand.NewPCG(c.Seed, 7))

@@ -8,9 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestACopyThatForgotItsLastWritesElectsNobodyWhoLacksThem makes one of two copies that
-// have the newest writes forget them, while the third was away for a moment, and then
-// takes the other one away.
+// TestReplicaWithLostLogTailDoesNotElectStaleLeader briefly isolates one replica, corrupts the log tail of one of the
+// two that have the newest writes, and then isolates the other.
 func TestACopyThatForgotItsLastWritesElectsNobodyWhoLacksThem(t *testing.T) {
 	for seed := range uint64(2) {
 		random := rand.New(rand.NewPCG(seed, 1))

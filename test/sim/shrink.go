@@ -2,8 +2,8 @@ package sim
 
 import "time"
 
-// Shrink looks for a shorter schedule that still breaks a promise, and returns the
-// configuration with it. It takes about as long as budget allows.
+// Shrink searches for a shorter fault schedule that still fails and returns c with that schedule. It runs for about
+// budget at most.
 func Shrink(c Config, budget time.Duration) Config {
 	if c.Faults == nil {
 		c.Faults = schedule(c)

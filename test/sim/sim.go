@@ -15,77 +15,75 @@ import (
 	"github.com/ringkv/ringkv/test/mixed"
 )
 
-// Config makes a run. The same one makes the same run.
+// Config describes a run. Equal configurations produce identical runs.
 type Config struct {
 	Seed       uint64
 	Machines   int
 	Partitions int
-	Replicas   int // at first; faults change it
-	// Duration is how long there are load and faults, in simulated time.
+	Replicas   int // initial replication factor; faults may change it
+	// Duration is the simulated time during which load and faults are applied.
 	Duration time.Duration
-	// FaultEvery is about the time between two faults.
+	// FaultEvery is the approximate interval between faults.
 	FaultEvery time.Duration
-	// ReadIndex turns leases off.
+	// ReadIndex disables lease reads.
 	ReadIndex bool
-	// Interval acknowledges what the operating system has. Then processes end, but no
-	// machine alone loses its power: all do at once, at most once, see loss.
+	// Interval acknowledges writes before they are synced. Processes may still be killed, but machines lose power only
+	// all together and at most once; see powerLoss.
 	Interval bool
-	// Segment is the size of the log's files in bytes; 0: small ones. A new file comes with
-	// a sync, so that an Interval hardly counts where they are small.
+	// Segment is the log segment size in bytes; 0 selects small segments. Starting a segment forces a sync, so Interval
+	// has little effect with small ones.
 	Segment int64 `json:",omitempty"`
-	// Loads are clients beyond those that every run has; see loads.
+	// Loads names the optional workloads to run; see workloads.
 	Loads []string `json:",omitempty"`
 	// Mixed adds the clients of package mixed, which speak the Redis protocol.
 	Mixed bool `json:",omitempty"`
-	// Beyond lets faults take copies away that nothing can replace. What is lost stays
-	// lost then, and has to be called so.
+	// Beyond allows faults beyond what replication can repair. The coordinator must then report the data as lost.
 	Beyond bool `json:",omitempty"`
-	// Old has the machines begin with a build that reads format 1 of the log alone, until they
-	// are upgraded by a fault.
+	// Old starts the machines on a version that reads only log format 1, until an "upgrade" fault upgrades them.
 	Old bool `json:",omitempty"`
-	// Cuts has the state of the cluster frozen now and then, as backups do.
+	// Cuts takes periodic consistent snapshots of the cluster, as backups do.
 	Cuts bool `json:",omitempty"`
-	// Splits has partitions split, until there are four times as many as in the beginning.
+	// Splits splits partitions until there are four times as many as at the start.
 	Splits bool `json:",omitempty"`
-	// Restored has the cluster begin with a backup.
+	// Restored starts the cluster from a backup.
 	Restored bool `json:",omitempty"`
-	// Faults is the schedule; nil makes one up from the seed.
+	// Faults is the fault schedule. If nil, one is derived from Seed.
 	Faults []Fault
-	// Log takes what happens, for people; nil for nothing.
+	// Log, if not nil, receives a human-readable event log.
 	Log io.Writer `json:"-"`
 }
 
-// Failure is a broken promise.
+// Failure is an invariant violation.
 type Failure struct {
 	At      time.Duration
 	Message string
 }
 
-// Result is what a run came to.
+// Result is the outcome of a run.
 type Result struct {
-	Config     Config // with its schedule
+	Config     Config // includes the fault schedule
 	Failure    *Failure
-	Trace      uint64 // equal for runs in which the same happened
+	Trace      uint64 // hash of all events; equal for identical runs
 	Simulated  time.Duration
 	Events     int
-	Faults     int // that took effect
-	Stops      int // of a process in the middle of something
+	Faults     int // faults that took effect
+	Stops      int // process pauses in the middle of an event
 	Operations int
 	Answered   int
-	Lost       int // of those answered, by a power loss that may do that
+	Lost       int // acknowledged writes legitimately lost in a power loss
 	Checks     int // applied indexes that were compared
-	Cuts       int // that were made
-	LetIn      int // how often a user was let in, and refused
+	Cuts       int // completed snapshots
+	LetIn      int
 	Refused    int
-	HandedOut  int                   // calls that may wait and were told of elements
-	Blocked    []coordinator.Blocked // what the coordinator says in the end
-	Recovery   time.Duration         // from the end of the faults until all was well
+	HandedOut  int                   // blocking calls that returned elements
+	Blocked    []coordinator.Blocked // the coordinator's final blockers
+	Recovery   time.Duration         // time from the last fault to full health
 	Mixed      mixed.Summary
-	// Silence is the longest time without an answer to an operation of a kind.
+	// ReplyGaps is the longest interval between successful replies for each kind of operation.
 	Silence map[string]time.Duration
 }
 
-// Random returns a configuration that a seed stands for.
+// Random derives a configuration from seed.
 func Random(seed uint64) Config {
 	random := rand.New(rand.NewPCG(seed, 0xc0f16))
 	replicas := []int{1, 2, 3, 3, 3, 3, 3, 5}[random.IntN(8)]
@@ -105,9 +103,9 @@ func Random(seed uint64) Config {
 		}
 	}
 	if c.Interval && random.IntN(3) > 0 {
-		c.Loads = nil // these are not judged across a loss of power
+		c.Loads = nil // these cannot be checked across a power loss
 	}
-	if c.Interval { // a loss of power may take a part of what concerns several partitions
+	if c.Interval { // a power loss may discard part of a cross-partition transaction
 		c.Loads = slices.DeleteFunc(c.Loads, func(l string) bool { return l == "wide" })
 	}
 	if c.Interval && random.IntN(2) == 0 {
@@ -122,7 +120,7 @@ const (
 	largeSegment = 1 << 20
 )
 
-// Run runs a cluster under faults, heals it, and judges.
+// Run runs a cluster under load and faults, lets it recover, and checks the results.
 func Run(c Config) Result {
 	if c.Faults == nil {
 		c.Faults = schedule(c)
@@ -164,7 +162,7 @@ func Run(c Config) Result {
 	w.runUntil(int64(c.Duration))
 	recovery := w.heal()
 	w.clients.resting = true
-	w.runUntil(w.now + int64(25*time.Second)) // longer than any call
+	w.runUntil(w.now + int64(25*time.Second)) // longer than any call's timeout
 	w.mixed.readBack()
 	w.oracle.look()
 	w.rest()
@@ -196,7 +194,7 @@ func Run(c Config) Result {
 	return r
 }
 
-// partitionOf returns the partition of a key, as the coordinator has decided.
+// partitionOf returns the partition of key according to the coordinator's map.
 func (w *world) partitionOf(key string) uint32 {
 	slot := ring.Slot([]byte(key))
 	if m := w.store.record.Map; m != nil && len(m.Splits) > 0 {
@@ -209,7 +207,7 @@ func (w *world) partitionOf(key string) uint32 {
 	return ring.Partition(slot, w.config.Partitions)
 }
 
-// partitions returns how many there are.
+// partitions returns the current number of partitions.
 func (w *world) partitions() int {
 	if m := w.store.record.Map; m != nil {
 		return m.Division().Partitions()
@@ -217,11 +215,11 @@ func (w *world) partitions() int {
 	return w.config.Partitions
 }
 
-// patience is how long a cluster may take to be well after the last fault: the
-// longest fault is still on for a while, and copies are made one after the other.
+// recoveryTimeout is how long the cluster may take to recover after the last fault is injected. It allows for long
+// faults to end and for replicas to be rebuilt one at a time.
 const patience = 3 * time.Minute
 
-// heal ends all faults and waits until the cluster is whole and serves every key.
+// heal ends all faults, waits until the cluster is healthy and serving, and returns how long that took.
 func (w *world) heal() time.Duration {
 	from := w.now
 	clear(w.network.cut)
@@ -272,7 +270,7 @@ func (w *world) heal() time.Duration {
 	return time.Duration(w.now - from)
 }
 
-// blocked returns what keeps the newest coordinator from its goal.
+// blocked returns the blockers reported by the newest coordinator.
 func (w *world) blocked() []coordinator.Blocked {
 	if len(w.operator) == 0 {
 		return nil
@@ -280,14 +278,14 @@ func (w *world) blocked() []coordinator.Blocked {
 	return w.operator[len(w.operator)-1].last.Blocked
 }
 
-// gaveUp tells whether the coordinator says that something cannot be had back.
+// reportsDataLoss reports whether the coordinator has declared data or a quorum lost.
 func (w *world) gaveUp() bool {
 	return slices.ContainsFunc(w.blocked(), func(b coordinator.Blocked) bool {
 		return b.Reason == coordinator.ReasonDataLost || b.Reason == coordinator.ReasonQuorumLost
 	})
 }
 
-// serveTheRest checks that the partitions are served that have lost nothing.
+// checkIntactPartitions verifies that partitions with all their replicas still accept writes.
 func (w *world) serveTheRest() {
 	before := len(w.clients.ops)
 	w.runUntil(w.now + int64(20*time.Second))
@@ -304,7 +302,7 @@ func (w *world) serveTheRest() {
 	}
 }
 
-// rest waits until all copies are the same, which they soon are without load.
+// awaitConvergence waits until all replicas are identical, which must happen soon after the load stops.
 func (w *world) rest() {
 	why := ""
 	for range 50 {
@@ -316,7 +314,7 @@ func (w *world) rest() {
 	w.fail("without load, %s", why)
 }
 
-// drain lets the goroutines of coordinators end, and the coroutines of processes.
+// drain lets the coordinators' goroutines and the processes' coroutines exit.
 func (w *world) drain() {
 	for _, o := range slices.Clone(w.operator) {
 		o.crash()
@@ -330,12 +328,12 @@ func (w *world) drain() {
 	w.runUntil(w.now + int64(5*time.Second))
 }
 
-// addMachine makes a seat with an empty volume.
+// addMachine adds a machine with an empty volume.
 func (w *world) addMachine() *machine {
 	random := w.random("machines")
 	m := &machine{
 		w: w, name: fmt.Sprintf("n%d", len(w.machines)), fs: crashfs.New(), slow: 1,
-		// Two clocks drift apart by a tenth at most, which is what leases allow.
+		// Any two clocks drift apart by at most 10%, the most that leases tolerate.
 		rate: 0.955 + 0.09*random.Float64(), wall: random.Int64N(2000) - 1000,
 	}
 	w.machines = append(w.machines, m)

@@ -22,7 +22,7 @@ var (
 	shrink = flag.Duration("shrink", time.Minute, "how long to look for a shorter schedule of a failure")
 )
 
-// TestClustersKeepTheirPromisesWhateverFails runs new seeds until its time is up.
+// TestClustersKeepInvariantsUnderRandomFaults runs new seeds until the time budget is spent.
 func TestClustersKeepTheirPromisesWhateverFails(t *testing.T) {
 	if *seed != 0 {
 		c := withMixed(Random(*seed))
@@ -55,7 +55,7 @@ func TestClustersKeepTheirPromisesWhateverFails(t *testing.T) {
 	t.Logf("mixed workload: %v", mixture)
 }
 
-// judge fails the test with all that is needed to have the failure again.
+// requireNoFailure fails the test if the run failed, and prints a shrunk schedule and the command that reproduces it.
 func judge(t *testing.T, r Result) {
 	t.Helper()
 	if r.Failure == nil {
@@ -69,7 +69,7 @@ func judge(t *testing.T, r Result) {
 		r.Config.Seed, r.Failure.At, r.Failure.Message, t.Name(), r.Config.Seed, *onlyMixed)
 }
 
-// TestOldFailuresStayAway runs the schedules that broke a promise once.
+// TestOldFailuresDoNotRecur replays the schedules of past failures.
 func TestOldFailuresStayAway(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.json")
 	require.NoError(t, err)
@@ -94,7 +94,7 @@ func TestOldFailuresStayAway(t *testing.T) {
 	}
 }
 
-// TestASeedRepeats runs seeds twice: everything has to happen again.
+// TestSeedIsDeterministic runs each seed twice and expects identical traces.
 func TestASeedRepeats(t *testing.T) {
 	for s := uint64(1); s <= 4; s++ {
 		a, b := Run(Random(s)), Run(Random(s))
@@ -106,8 +106,8 @@ func TestASeedRepeats(t *testing.T) {
 	require.NotEqual(t, Run(Random(1)).Trace, Run(Random(2)).Trace)
 }
 
-// TestACalmClusterServes shows that the simulation does not live off faults alone:
-// without any, every call is answered.
+// TestClusterServesWithoutFaults checks that nearly all calls succeed when there are no faults, so that the other tests
+// cannot pass vacuously.
 func TestACalmClusterServes(t *testing.T) {
 	r := Run(Config{Seed: 1, Machines: 4, Partitions: 4, Replicas: 3, Duration: 20 * time.Second, Faults: []Fault{}})
 	require.Nil(t, r.Failure, "%+v", r.Failure)

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// TestPartitionsSplitWhateverFails runs new seeds in which all partitions are split, twice, under load and faults.
+// TestPartitionsSplitUnderFaults runs new seeds in which every partition is split twice under load and faults.
 func TestPartitionsSplitWhateverFails(t *testing.T) {
 	first := uint64(time.Now().UnixNano()) % 1e12
 	if *seed != 0 {
@@ -22,7 +22,7 @@ func TestPartitionsSplitWhateverFails(t *testing.T) {
 	t.Logf("seeds %d to %d", first, first+uint64(runs)-1)
 }
 
-// splitting returns what a seed stands for, with all partitions to be split.
+// splitConfig derives a configuration from seed and enables splits.
 func splitting(seed uint64) Config {
 	c := Random(seed)
 	c.Splits, c.Interval, c.Segment = true, false, 0

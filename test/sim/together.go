@@ -9,13 +9,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// wideKeys are keys in as many partitions as there are, together with one in the last of them, which
-// every write of theirs sets: so that partition decides, and its log has their order.
+// crossPartitionKeys is the number of keys that cross-partition transactions use. Every writing transaction also sets
+// lastKey, so the last partition is always the primary and its log orders the transactions.
 const wideKeys = 4
 
 func wideKey(i int) string { return "wide" + strconv.Itoa(i) }
 
-// lastKey lies in the last of the first partitions.
+// lastKey returns a key in the last of the initial partitions.
 func (w *world) lastKey() string {
 	for i := 0; ; i++ {
 		key := "widelast" + strconv.Itoa(i)
@@ -25,7 +25,7 @@ func (w *world) lastKey() string {
 	}
 }
 
-// areApart tells whether keys lie in several partitions.
+// spansPartitions reports whether keys belong to more than one partition.
 func (w *world) areApart(keys ...string) bool {
 	seen := map[uint32]bool{}
 	for _, key := range keys {
@@ -34,7 +34,7 @@ func (w *world) areApart(keys ...string) bool {
 	return len(seen) > 1
 }
 
-// executor is a script that executes commands, each with its length before it, and returns their replies.
+// batchScript runs the length-prefixed commands in ARGV and returns their replies.
 const executor = `local replies, i = {}, 1
 	while i <= #ARGV do
 		local last = i + tonumber(ARGV[i])
@@ -43,7 +43,8 @@ const executor = `local replies, i = {}, 1
 	end
 	return replies`
 
-// byScript has a script execute the operation's commands. It names no keys: which it needs shows on the way.
+// wrapInScript makes o run its commands in a script. The script declares no keys, so the server discovers them during
+// execution.
 func (o *operation) byScript() {
 	run := "ringkv.runread"
 	if o.write {
@@ -58,9 +59,8 @@ func (o *operation) byScript() {
 	o.args[0] += " by script"
 }
 
-// nextWide moves an amount from one key to another one, by a transaction, a script or if nothing has been moved
-// since, copies one, or looks at all, or reads or writes one of them alone. All of it is one history: that of a single
-// copy of all these keys.
+// nextCrossPartition runs a random operation on the cross-partition keys: a transfer (by transaction, script or
+// compare-and-set), a copy, a read of all keys, or a single-key read or write. All of them are checked as one history.
 func (c *clients) nextWide(client int, random *rand.Rand, p *process, again func()) {
 	from, last := random.IntN(wideKeys), c.w.lastKey()
 	to := (from + 1 + random.IntN(wideKeys-1)) % wideKeys
@@ -73,7 +73,7 @@ func (c *clients) nextWide(client int, random *rand.Rand, p *process, again func
 		o = c.add(client, last, "MOVE", true)
 		id := o.args[2]
 		o.execute(nil, append(move(id), []string{"SET", last, mark(id)})...)
-		if scripted && c.w.areApart(wideKey(from), wideKey(to), last) { // else the log shows it in another way
+		if scripted && c.w.areApart(wideKey(from), wideKey(to), last) { // a single-partition script is logged differently
 			o.byScript()
 		}
 	case 8:
@@ -102,15 +102,15 @@ func (c *clients) nextWide(client int, random *rand.Rand, p *process, again func
 	c.submit(p, []*operation{o}, again)
 }
 
-// turns follows the transactions over several partitions through the logs, to tell which steps have an effect.
+// txnTracker follows cross-partition transactions through the logs to determine which steps take effect.
 type turns struct {
 	locked map[string]bool // by partition and ID
-	ended  map[string]bool // decided or given up, by ID
+	ended  map[string]bool // committed or aborted, by ID
 }
 
 var marked = regexp.MustCompile(`#(\d+)#`)
 
-// execute takes a command of a partition's log, and returns the mark of what it does, or "".
+// execute processes a logged command. It returns the transaction's mark if the command takes effect, or "".
 func (t *turns) execute(partition uint32, args [][]byte) string {
 	if len(args) < 2 {
 		return ""

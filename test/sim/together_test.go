@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestTransactionsOverPartitionsAreOfOneMoment has nothing but these under load, while leaders and the nodes
-// that lead transactions end at any point.
+// TestCrossPartitionTransactionsAreAtomic runs cross-partition transactions while partition leaders and transaction
+// coordinators fail at arbitrary points.
 func TestTransactionsOverPartitionsAreOfOneMoment(t *testing.T) {
 	answered := map[string]time.Duration{}
 	for seed := range uint64(4) {

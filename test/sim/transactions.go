@@ -11,14 +11,13 @@ import (
 	"github.com/ringkv/ringkv/test/history"
 )
 
-// transactors execute transactions on pairs of keys of one slot:
+// The transaction clients operate on pairs of keys in one slot:
 //
-//   - TRANSFER adds to one key what it takes from the other;
-//   - LOOK reads both at once;
-//   - CAS sets a key that must not have changed since it was read, by WATCH.
+//   - TRANSFER moves an amount from one key to the other.
+//   - LOOK reads both keys atomically.
+//   - CAS uses WATCH to set a key only if it is unchanged since it was read.
 //
-// In the history of a pair the first two are operations on all its keys, and those of the
-// third kind are on a register of their own.
+// TRANSFER and LOOK form the history of the pair. CAS uses a separate register.
 const (
 	transactorCount = 2
 	pairCount       = 3
@@ -62,7 +61,7 @@ func (c *clients) nextTransaction(client int) {
 
 func pairTag(i int) string { return fmt.Sprintf("{pair%d}", i) }
 
-// add makes an operation that is no single command of Redis.
+// newOp registers an operation whose name is a label that need not be a Redis command.
 func (c *clients) add(client int, key, name string, write bool) *operation {
 	o := &operation{id: len(c.ops) + 1, client: client, key: key, write: write}
 	id := strconv.Itoa(o.id)
@@ -74,7 +73,7 @@ func (c *clients) add(client int, key, name string, write bool) *operation {
 	return o
 }
 
-// execute makes a transaction of the operation.
+// setTransaction makes o run the given commands as one transaction.
 func (o *operation) execute(watched []command.Watched, lines ...[]string) {
 	tx := new(command.Transaction)
 	for _, line := range lines {
@@ -100,18 +99,18 @@ func bytesOf(words []string) [][]byte {
 	return out
 }
 
-// mark makes a value by which a transaction is found in the log.
+// mark returns a value that identifies a transaction in the log.
 func mark(id string) string { return "#" + id + "#" }
 
-// markIn returns the ID that mark was given, of a program that ends with it.
+// markIn returns the ID in the mark at the end of program.
 func markIn(program []byte) string {
 	s := strings.TrimSuffix(string(program), "#")
 	return s[strings.LastIndex(s, "#")+1:]
 }
 
-// compareAndSet reads a key before and after WATCH: if it is the same, that is what WATCH
-// saw, as no value is written twice. So the transaction has an effect if, and only if,
-// that still is the value. more, if set, are other commands that it has, by the ID of the operation.
+// compareAndSet reads key before and after WATCH. No value is written twice, so if the reads agree, WATCH saw the same
+// value, and the transaction takes effect if and only if the key still has it. If more is not nil, it returns
+// additional commands for the operation's ID.
 func (c *clients) compareAndSet(client int, p *process, key string, more func(id string) [][]string, again func()) {
 	c.ask(p, []string{"GET", key}, again, func(before string) {
 		c.ask(p, []string{"ringkv.watch", key}, again, func(reply string) {
@@ -139,8 +138,7 @@ func (c *clients) compareAndSet(client int, p *process, key string, more func(id
 	})
 }
 
-// ask executes a command that is not part of a history. then gets the reply, unless none
-// comes in time: then it is otherwise's turn.
+// query runs a command that is not recorded in any history. It calls either onReply or onTimeout.
 func (c *clients) ask(p *process, words []string, otherwise func(), then func(reply string)) {
 	args := bytesOf(words)
 	c.request(p, catalog.Commands.Lookup(args[0]), args, otherwise, then)

@@ -9,33 +9,32 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// users are clients who are let in and thrown out again, while things fail. One client makes
-// them and deletes them, each of another name, and the others try to come in on any node. When
-// it is acknowledged that a user is deleted, no node lets him in that was connected all the time
-// since that was asked for.
+// users is the access control workload. One client creates and deletes uniquely named users while the others try to log
+// in on random nodes. Once a deletion is acknowledged, every node that has stayed connected since it was requested must
+// reject that user.
 type users struct {
 	w     *world
-	admin int // the client that changes them; 0: nobody does yet
+	admin int // the client that changes users; 0 if none yet
 	count int
-	open  string           // the user that there is
-	gone  map[string]int64 // when the deletion was asked for, of those that are deleted
-	ever  []string         // all names that were ever let in
-	// whole is since when each node is connected with all others, by address; those that are not
-	// are left out.
+	open  string           // the existing user, if any
+	gone  map[string]int64 // when each acknowledged deletion was requested
+	ever  []string         // every user ever created
+	// connectedSince is the time since which each node has been connected to all others, by address. Nodes that are not
+	// fully connected are absent.
 	whole map[string]int64
-	in    int // how often somebody was let in
-	out   int // and not
+	in    int // successful logins
+	out   int // failed logins
 }
 
 const (
 	userPassword = "a password that is long enough"
-	// usersLimit is how long a change may take, and usersPatience when it has certainly ended,
-	// wherever it was.
+	// userChangeTimeout is the deadline for a user change. After userChangeMaxWait the change is certainly no longer in
+	// flight anywhere.
 	usersLimit    = 4 * time.Second
 	usersPatience = 30 * time.Second
 )
 
-// nextUsers changes the users, or comes as one.
+// nextUsers creates or deletes a user if client is the administrator, and otherwise attempts a login.
 func (c *clients) nextUsers(client int, random *rand.Rand, p *process, again func()) {
 	u := c.w.users
 	if u.admin == 0 {
@@ -60,7 +59,7 @@ func (c *clients) nextUsers(client int, random *rand.Rand, p *process, again fun
 		}
 		over = true
 		switch {
-		case u.open != "" && err != nil: // asked for again until it is certain
+		case u.open != "" && err != nil: // retried until acknowledged
 		case u.open != "":
 			u.deleted(u.open, asked)
 		case err == nil:
@@ -79,7 +78,7 @@ func (c *clients) nextUsers(client int, random *rand.Rand, p *process, again fun
 	c.w.after(usersPatience, nil, func() { end(errDown) })
 }
 
-// deleted notes that nobody is to let a user in any more.
+// recordDeletion records an acknowledged deletion and checks that the running nodes reject the user.
 func (u *users) deleted(name string, asked int64) {
 	u.w.logf("%s is deleted, asked for at %v", name, time.Duration(asked))
 	u.open, u.gone[name] = "", asked
@@ -90,7 +89,7 @@ func (u *users) deleted(name string, asked int64) {
 	}
 }
 
-// visit has somebody try to come in.
+// tryRecentUser attempts to log in as one of the three newest users.
 func (u *users) visit(random *rand.Rand, p *process) {
 	if len(u.ever) > 0 {
 		u.judge(p, u.ever[max(0, len(u.ever)-1-random.IntN(3))])
@@ -111,7 +110,7 @@ func (u *users) judge(p *process, name string) {
 	}
 }
 
-// look notes who is connected with all others.
+// updateConnectivity records which nodes are connected to all others.
 func (u *users) look() {
 	var up []*process
 	for _, m := range u.w.machines {
@@ -128,13 +127,13 @@ func (u *users) look() {
 	}
 }
 
-// separated notes that a connection broke.
+// recordDisconnect records that the connection between a and b broke.
 func (u *users) separated(a, b *process) {
 	delete(u.whole, a.m.name)
 	delete(u.whole, b.m.name)
 }
 
-// atRest says what keeps all nodes from having the same users, or "".
+// divergence describes a difference between the nodes' users, or returns "" if there is none.
 func (u *users) atRest() string {
 	revision := uint64(0)
 	for i, m := range u.w.machines {

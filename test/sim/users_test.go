@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestWhoWasThrownOutStaysOut has users made and deleted while other things fail: see users.
+// TestDeletedUsersCannotLogIn creates and deletes users under faults; see users.
 func TestWhoWasThrownOutStaysOut(t *testing.T) {
 	in, out := 0, 0
 	for seed := range uint64(6) {
@@ -21,8 +21,8 @@ func TestWhoWasThrownOutStaysOut(t *testing.T) {
 	require.Greater(t, out, 100)
 }
 
-// TestNothingIsWrittenThatAnOldMemberCannotRead: in a rolling upgrade, with other faults, users and
-// collections wait until the last member is upgraded. Then there are some.
+// TestRollingUpgradeWritesNoUnsupportedFormat checks that, during a rolling upgrade with faults, users and collections
+// are not written until the last member is upgraded, and work afterwards.
 func TestNothingIsWrittenThatAnOldMemberCannotRead(t *testing.T) {
 	letIn := 0
 	for seed := range uint64(3) {

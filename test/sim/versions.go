@@ -9,18 +9,18 @@ import (
 	"github.com/ringkv/ringkv/test/history"
 )
 
-// versionKeys is how many keys are changed by their version.
+// versionKeys is the number of keys that are updated conditionally on their version.
 const versionKeys = 3
 
-// version names a value of a key.
+// version identifies one value of a key.
 type version struct {
 	key    string
 	number uint64
 }
 
-// nextVersion reads a key with its version, and then sets or deletes it only if it still
-// has that version, or is still not there. No value is written twice, so the version says
-// what the value says, and the history is that of a register that is compared and set.
+// nextVersion reads a key and its version, and then sets or deletes it on condition that the version is unchanged or
+// the key is still absent. No value is written twice, so comparing versions is equivalent to comparing values and the
+// history is that of a compare-and-set register.
 func (c *clients) nextVersion(client int, random *rand.Rand, p *process, again func()) {
 	read := c.add(client, "version"+strconv.Itoa(random.IntN(versionKeys)), "GET", false)
 	read.args = read.args[:2]
@@ -75,7 +75,7 @@ func (c *clients) nextVersion(client int, random *rand.Rand, p *process, again f
 	})
 }
 
-// resultIn returns the result in the reply to one operation.
+// decodeResult decodes the reply to a single operation.
 func (c *clients) resultIn(o *operation, reply string) operations.OpResult {
 	results, err := operations.DecodeResults([]byte(reply))
 	if err != nil || len(results) != 1 {
@@ -85,7 +85,7 @@ func (c *clients) resultIn(o *operation, reply string) operations.OpResult {
 	return results[0]
 }
 
-// hasVersion checks that a version has never named another value, nor will.
+// checkVersion verifies that a version always refers to the same value.
 func (c *clients) hasVersion(o *operation, v version, value string) {
 	if was, known := c.versions[v]; known && was != value {
 		c.w.fail("version %d of %s is %q and was %q: %v", v.number, v.key, value, was, o)

@@ -13,9 +13,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// waits are clients that wait for the elements of queues, and those that push them. Every element
-// is pushed once, and every call has a time-out that nobody else has. So the log, which queues has
-// read, tells who took what, and each client has to be told just that.
+// blockingLoad is the workload of blocking pops and the pushes that feed them. Every element is pushed once and every
+// call has a unique timeout, so the log, as replayed by queueModel, shows which call popped which element. Each
+// client's reply must match.
 type waits struct {
 	w      *world
 	queues queues
@@ -23,38 +23,38 @@ type waits struct {
 	pushes []*push
 }
 
-// wait is a call that may wait.
+// blockingCall is one blocking command.
 type wait struct {
 	args    []string
 	process *process
 	sent    int64
-	reply   string // "": none yet
-	ends    bool   // its time is over some day, or somebody has ended it
-	left    bool   // its client did not wait for the reply
+	reply   string // "" until the reply arrives
+	ends    bool   // it has a timeout or was unblocked
+	left    bool   // the client disconnected before the reply
 }
 
 func (x *wait) String() string {
 	return fmt.Sprintf("%.4f: %s on %s -> %q", time.Duration(x.sent).Seconds(), strings.Join(x.args, " "), x.process.m.name, x.reply)
 }
 
-// push is an element on its way into a queue.
+// push is one pushed element and the reply to the push.
 type push struct {
 	element string
 	reply   string
 }
 
-// sharedQueues is how many lists there are that all wait for, and how many sorted sets.
+// sharedQueues is the number of lists, and of sorted sets, that all clients block on.
 const sharedQueues = 3
 
 func sharedList(i int) string { return "queue" + strconv.Itoa(i) }
 func sharedSet(i int) string  { return "ranking" + strconv.Itoa(i) }
 func isSet(queue string) bool { return strings.HasPrefix(queue, "ranking") }
 
-// ownQueue is one for which a single client waits. If it is forgotten nobody else comes for the
-// element, and it gets no other one.
+// ownQueue returns a queue that only one client blocks on. No other client pops from it and it holds one element at a
+// time, so nothing masks a lost wakeup.
 func ownQueue(client int) string { return "own" + strconv.Itoa(client) }
 
-// nextWaiting has a client push an element, or wait for some.
+// nextBlocking runs a push or a blocking pop, depending on the client.
 func (c *clients) nextWaiting(client int, random *rand.Rand, p *process, again func()) {
 	if client%3 == 0 {
 		c.w.waits.push(client, random, p, again)
@@ -63,7 +63,7 @@ func (c *clients) nextWaiting(client int, random *rand.Rand, p *process, again f
 	}
 }
 
-// push pushes an element into a queue of all, or into one that has none and belongs to a client.
+// push pushes an element to a shared queue or to a client's own queue if that is empty.
 func (s *waits) push(client int, random *rand.Rand, p *process, again func()) {
 	if random.IntN(2) == 0 {
 		s.pushOwn(ownQueue(client+1+random.IntN(2)), p, again)
@@ -102,7 +102,7 @@ func (s *waits) pushTo(queue string, left bool, p *process, done func()) {
 
 func (s *waits) wait(client int, random *rand.Rand, p *process, again func()) {
 	x := &wait{process: p, sent: s.w.now}
-	timeout := fmt.Sprintf("0e%d", len(s.calls)) // for ever
+	timeout := fmt.Sprintf("0e%d", len(s.calls)) // zero, so it blocks forever
 	if random.IntN(4) == 0 {
 		x.ends, timeout = true, fmt.Sprintf("%d.%03d%06d", random.IntN(3), random.IntN(1000), len(s.calls))
 	}
@@ -119,7 +119,7 @@ func (s *waits) wait(client int, random *rand.Rand, p *process, again func()) {
 	}
 	s.w.after(0, p, func() { p.node.Submit([]*command.Call{call}) })
 	if q := s.w.machines[random.IntN(len(s.w.machines))].process; x.args[1] == ownQueue(client) && q != nil {
-		// Somebody pushes while the call finds out that there is nothing.
+		// Race a push with the call's check for an empty queue.
 		s.w.after(between(random, 0, 10*time.Millisecond), nil, func() { s.pushOwn(ownQueue(client), q, func() {}) })
 	}
 	if end := between(random, 10*time.Millisecond, 4*time.Second); random.IntN(8) == 0 {
@@ -135,7 +135,7 @@ func (s *waits) wait(client int, random *rand.Rand, p *process, again func()) {
 	s.goOn(x, again)
 }
 
-// goOn lets a client go on when its call has ended, or its node.
+// continueAfter calls scheduleNext once x has ended or its node has gone down.
 func (s *waits) goOn(x *wait, again func()) {
 	if x.reply != "" || x.left || x.process.dead {
 		again()
@@ -144,7 +144,7 @@ func (s *waits) goOn(x *wait, again func()) {
 	s.w.after(5*time.Millisecond, nil, func() { s.goOn(x, again) })
 }
 
-// waitArgs makes up a call that waits for one queue or for several, which are in any partitions.
+// blockingArgs returns a random blocking command on one or more queues, which may be in different partitions.
 func waitArgs(client int, random *rand.Rand, timeout string) []string {
 	i, side := random.IntN(sharedQueues), []string{"LEFT", "RIGHT"}[random.IntN(2)]
 	switch random.IntN(8) {
@@ -162,7 +162,7 @@ func waitArgs(client int, random *rand.Rand, timeout string) []string {
 	return []string{"BLPOP", ownQueue(client), timeout}
 }
 
-// timeoutOf returns the argument that names a call.
+// timeoutOf returns the timeout argument, which identifies a call.
 func timeoutOf(args []string) string {
 	if args[0] == "BLMPOP" {
 		return args[1]
@@ -170,7 +170,7 @@ func timeoutOf(args []string) string {
 	return args[len(args)-1]
 }
 
-// check judges what became of the elements, when all is well and at rest.
+// check accounts for every element once the cluster has recovered and the load has stopped.
 func (s *waits) check() {
 	got := map[string]*wait{}
 	for _, x := range s.calls {
@@ -200,7 +200,7 @@ func (s *waits) check() {
 	}
 }
 
-// took returns what a call took by the log, if all of the log was seen.
+// loggedReplies returns the replies that the log implies for x, or nil if the oracle missed entries.
 func (s *waits) took(x *wait) []string {
 	if !s.w.oracle.whole {
 		return nil
@@ -208,14 +208,14 @@ func (s *waits) took(x *wait) []string {
 	return s.queues.took[timeoutOf(x.args)]
 }
 
-// checkReply compares what a call was told with what it took, by the log.
+// checkReply compares a call's reply with the log.
 func (s *waits) checkReply(x *wait) {
 	took := s.took(x)
 	switch {
 	case len(took) > 1:
 		s.w.fail("a call took elements %d times, %q: %v", len(took), took, x)
 	case !s.w.oracle.whole || x.reply == "" || x.left || strings.HasPrefix(x.reply, "-UNKNOWNRESULT"):
-		// Nobody knows, and the client knows that.
+		// There is nothing to compare: the log is incomplete or the client does not know the outcome.
 	case len(elementsIn(x.reply)) == 0 && len(took) == 1:
 		s.w.fail("an element is lost: a call took %q: %v", took, x)
 	case len(elementsIn(x.reply)) > 0 && (len(took) == 0 || took[0] != x.reply):
@@ -223,7 +223,7 @@ func (s *waits) checkReply(x *wait) {
 	}
 }
 
-// checkWaiting judges a call that still waits.
+// checkWaiting verifies that a call that is still blocked has reason to be.
 func (s *waits) checkWaiting(x *wait) {
 	switch {
 	case x.ends:
@@ -239,7 +239,7 @@ func (s *waits) checkWaiting(x *wait) {
 	}
 }
 
-// length returns how many elements a queue has, on the first copy of its partition.
+// length returns the length of a queue on the first running replica of its partition.
 func (s *waits) length(key string) int {
 	partition, name := s.w.partitionOf(key), "LLEN"
 	if isSet(key) {
@@ -261,7 +261,7 @@ func (s *waits) length(key string) int {
 	return n
 }
 
-// handedOut returns how many calls were told of elements.
+// successfulPops returns the number of calls that returned elements.
 func (s *waits) handedOut() (n int) {
 	for _, x := range s.calls {
 		if len(elementsIn(x.reply)) > 0 {

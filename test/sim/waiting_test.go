@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestNobodyWaitsBesideAnElement has clients wait for elements, at rest and while what they wait at
-// ends, moves or is cut off. Each element is handed out once, and who took it is told, or that
-// nobody knows.
+// TestBlockingPopsDeliverEachElementOnce runs blocking pops, first without faults and then while leaders fail, move or
+// are isolated. Each element must be popped once, and the client must receive it or be told that the outcome is
+// unknown.
 func TestNobodyWaitsBesideAnElement(t *testing.T) {
 	c := Config{Seed: 1, Machines: 3, Partitions: 4, Replicas: 3, Duration: 10 * time.Second, Loads: []string{"waiting"}, Faults: []Fault{}}
 	r := Run(c)

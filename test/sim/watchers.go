@@ -10,13 +10,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// watchers follow the changes of all partitions, each from wherever it got to, on any
-// node, and of those that are split from them. What they are told has to be without gaps, and the same for all.
+// watchers follow the change feeds of all partitions, including child partitions, resuming each request on a random
+// node. The feeds must have no gaps and be identical for all watchers.
 type watchers struct {
 	w *world
-	// told is what some watcher was told of a revision.
+	// changes is the change that a watcher received for each revision.
 	told map[stateKey]string
-	// missed: the changes up to some revision were no longer to be had.
+	// missed is set if some changes were no longer available.
 	missed bool
 	asked  int
 }
@@ -31,7 +31,7 @@ func (ws *watchers) start() {
 	}
 }
 
-// next asks for what came after a revision.
+// next requests the changes after a revision.
 func (ws *watchers) next(watcher int, partition uint32, after uint64) {
 	random := ws.w.random("watcher " + strconv.Itoa(watcher))
 	p := ws.w.machines[random.IntN(len(ws.w.machines))].process
@@ -44,7 +44,7 @@ func (ws *watchers) next(watcher int, partition uint32, after uint64) {
 	}
 	size := 1 << random.IntN(14)
 	if ws.w.clients.resting {
-		size = 1 << 20 // in the end everybody catches up
+		size = 1 << 20 // let every watcher catch up at the end
 	}
 	spec, args := operations.ChangesArgs(&operations.ChangesRequest{
 		Partition: partition, After: after, Wait: between(random, 0, 3*time.Second), Bytes: size,
@@ -59,7 +59,7 @@ func (ws *watchers) next(watcher int, partition uint32, after uint64) {
 			if err != nil || oldest <= after+1 {
 				ws.w.fail("a watcher of partition %d that has revision %d is told %q", partition, after, reply)
 			}
-			later(oldest - 1) // the oldest may be the next one to come
+			later(oldest - 1) // the oldest revision may not have been written yet
 		case strings.HasPrefix(reply, "-AHEAD") && ws.w.oracle.loss.at > 0:
 			later(0)
 		case strings.HasPrefix(reply, "-AHEAD"):
@@ -72,7 +72,7 @@ func (ws *watchers) next(watcher int, partition uint32, after uint64) {
 	})
 }
 
-// take judges what a watcher is told, and returns how far it got.
+// checkReply checks a batch of changes and returns the revision to resume from.
 func (ws *watchers) take(watcher int, partition uint32, after uint64, reply string) uint64 {
 	c, err := operations.DecodeChanges([]byte(reply))
 	if err != nil {
@@ -99,8 +99,8 @@ func (ws *watchers) take(watcher int, partition uint32, after uint64, reply stri
 	return c.Revision
 }
 
-// changeText is what all watchers are told of a change. The elements of a collection are those of the
-// moment at which one asks.
+// changeText returns the part of a change that must be the same for all watchers. It omits a collection's elements,
+// which are read at the time of the request.
 func changeText(ch *store.Change) string {
 	if ch.Type != store.String {
 		return fmt.Sprintf("%d %d %s", ch.Kind, ch.Type, ch.Key)
@@ -108,7 +108,7 @@ func changeText(ch *store.Change) string {
 	return fmt.Sprintf("%d %s=%s", ch.Kind, ch.Key, ch.Value)
 }
 
-// check looks for the acknowledged writes of registers among what watchers were told.
+// check verifies that every acknowledged SET of a register appeared exactly once in the change feed.
 func (ws *watchers) check(ops []*operation) {
 	if ws.missed {
 		return

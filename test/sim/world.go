@@ -1,7 +1,6 @@
-// Package sim runs whole clusters on one goroutine, from one seed: the real node,
-// with its log, its replicas, its routing and the transport's encodings, and the
-// real coordinator. Only clock, network and disk are simulated, so hours pass in
-// minutes, anything can fail at any point, and a failure can be had again.
+// Package sim is a deterministic simulation of whole clusters, driven by one goroutine and one seed. It runs the real
+// node, including its log, replicas, routing and wire encodings, and the real coordinator. Only the clock, network and
+// disk are simulated, so hours pass in minutes, faults can strike at any point, and every failure is reproducible.
 package sim
 
 import (
@@ -17,16 +16,16 @@ import (
 	"time"
 )
 
-// world is the simulation: a queue of events in the order of true time.
+// world is the state of a simulation, driven by a queue of events in order of simulated time.
 type world struct {
 	config   Config
-	replicas int   // that every partition should have now
-	now      int64 // nanoseconds of true time since the start
+	replicas int   // the desired replication factor
+	now      int64 // simulated nanoseconds since the start
 	events   events
 	ordinal  uint64
 	trace    hash.Hash64
-	count    int // events that happened
-	moment   int // how many had, when this moment began
+	count    int // events executed
+	moment   int // value of count when time last advanced
 	streams  map[string]*mrand.Rand
 
 	machines []*machine
@@ -34,28 +33,28 @@ type world struct {
 	clients  *clients
 	watchers *watchers
 	users    *users
-	cuts     *cuts // nil: none are made
+	cuts     *cuts // nil unless Config.Cuts is set
 	waits    *waits
 	mixed    *mixedLoad
 	oracle   *oracle
 	operator []*operator
 	store    *recordStore
-	kept     *kept // nil: the cluster begins with nothing
-	faults   int   // that took effect
-	stops    int   // of a process in the middle of an event
-	// membersChanged runs, once, when a change of members has been applied; nil for nothing.
+	kept     *kept // nil unless Config.Restored is set
+	faults   int   // faults that took effect
+	stops    int   // process pauses in the middle of an event
+	// membersChanged, if not nil, runs once when a membership change has been applied.
 	membersChanged func()
-	// earliest and latest wall clock that a machine ever had, in milliseconds off.
+	// The range of wall clock offsets that any machine has had, in milliseconds.
 	slowest, fastest int64
 
-	task    *task // the coroutine that runs, if any
-	inStop  bool  // a process is stopped in the middle of an event
+	task    *task // the running coroutine, if any
+	inStop  bool  // a process is paused in the middle of an event
 	failure *Failure
-	log     io.Writer // what happened, for people; nil for none
+	log     io.Writer // human-readable event log; may be nil
 }
 
-// event is something that happens at a time. Events of a process that has ended
-// do not happen; those of one that is stopped wait.
+// event is a function scheduled for a simulated time. Events of a dead process are dropped, and events of a paused
+// process are deferred.
 type event struct {
 	at      int64
 	ordinal uint64
@@ -79,8 +78,8 @@ func (q *events) Pop() any {
 	return e
 }
 
-// random returns a stream of random numbers for one purpose: what one part of the
-// simulation draws does not change what others draw.
+// random returns the random source for a purpose. Separate sources keep one part of the simulation from changing the
+// numbers that another part draws.
 func (w *world) random(purpose string) *mrand.Rand {
 	r := w.streams[purpose]
 	if r == nil {
@@ -92,12 +91,12 @@ func (w *world) random(purpose string) *mrand.Rand {
 	return r
 }
 
-// clientRandom returns a client's stream of random numbers.
+// clientRandom returns a client's random source.
 func (w *world) clientRandom(client int) *mrand.Rand {
 	return w.random("client " + strconv.Itoa(client))
 }
 
-// secrets is what crypto/rand reads from: node IDs, salts, election timeouts.
+// seededReader replaces crypto/rand.Reader, the source of node IDs, salts and election timeouts.
 type secrets struct{ random *mrand.Rand }
 
 // Read implements io.Reader.
@@ -108,14 +107,14 @@ func (s secrets) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// seedSecrets makes crypto/rand repeat, and returns what undoes that.
+// seedCryptoRand makes crypto/rand deterministic and returns a function that restores it.
 func (w *world) seedSecrets() (restore func()) {
 	was := rand.Reader
 	rand.Reader = secrets{w.random("secrets")}
 	return func() { rand.Reader = was }
 }
 
-// at schedules fn; with a process it runs as that process.
+// at schedules fn for time t. If p is not nil, fn runs as that process.
 func (w *world) at(t int64, p *process, fn func()) {
 	w.ordinal++
 	heap.Push(&w.events, &event{at: max(t, w.now), ordinal: w.ordinal, process: p, fn: fn})
@@ -123,12 +122,12 @@ func (w *world) at(t int64, p *process, fn func()) {
 
 func (w *world) after(d time.Duration, p *process, fn func()) { w.at(w.now+int64(d), p, fn) }
 
-// between returns a time from a to b.
+// between returns a random duration in [a, b].
 func between(r *mrand.Rand, a, b time.Duration) time.Duration {
 	return a + time.Duration(r.Int64N(int64(b-a)+1))
 }
 
-// runUntil lets everything happen up to a time, or until something is found.
+// runUntil executes events up to time t or until the run fails.
 func (w *world) runUntil(t int64) {
 	for w.failure == nil && len(w.events) > 0 && w.events[0].at <= t {
 		e := heap.Pop(&w.events).(*event)
@@ -146,7 +145,7 @@ func (w *world) runUntil(t int64) {
 	w.now = max(w.now, t)
 }
 
-// atOnce is far above what happens at one time. More is a loop that time does not end.
+// maxEventsPerInstant detects loops that never advance time. It is far above what a correct run reaches.
 const atOnce = 1_000_000
 
 func (w *world) step(e *event) {
@@ -166,7 +165,7 @@ func (w *world) step(e *event) {
 	}
 }
 
-// note adds numbers to the trace. Two runs are the same if their traces are.
+// addToTrace mixes numbers into the trace hash, which is used to check that two runs are identical.
 func (w *world) note(numbers ...uint64) {
 	var b [8]byte
 	for _, n := range numbers {
@@ -181,7 +180,7 @@ func (w *world) logf(format string, args ...any) {
 	}
 }
 
-// fail ends the run: a promise is broken.
+// fail records an invariant violation, which ends the run. Only the first is kept.
 func (w *world) fail(format string, args ...any) {
 	if w.failure == nil {
 		w.failure = &Failure{At: time.Duration(w.now), Message: fmt.Sprintf(format, args...)}

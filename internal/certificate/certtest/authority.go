@@ -1,4 +1,4 @@
-// Package certtest makes certificates for tests.
+// Package certtest creates certificates for tests.
 package certtest
 
 import (
@@ -19,14 +19,14 @@ import (
 	"github.com/ringkv/ringkv/internal/certificate"
 )
 
-// Authority signs certificates that are good for a day.
+// Authority is a CA that issues certificates valid for one day.
 type Authority struct {
 	certificate *x509.Certificate
 	key         *ecdsa.PrivateKey
 	serial      int64
 }
 
-// NewAuthority makes one that nobody else trusts.
+// NewAuthority creates a self-signed CA.
 func NewAuthority() (*Authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -54,15 +54,14 @@ func (a *Authority) template(name string) *x509.Certificate {
 	}
 }
 
-// Pool trusts the authority.
+// Pool returns a pool that contains the CA's certificate.
 func (a *Authority) Pool() *x509.CertPool {
 	pool := x509.NewCertPool()
 	pool.AddCert(a.certificate)
 	return pool
 }
 
-// Issue makes a certificate, for servers and clients, with that name, for these hosts
-// and IP addresses.
+// Issue issues a server and client certificate with the given common name. hosts may be DNS names or IP addresses.
 func (a *Authority) Issue(name string, hosts ...string) (tls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -84,8 +83,7 @@ func (a *Authority) Issue(name string, hosts ...string) (tls.Certificate, error)
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, nil
 }
 
-// Write issues a certificate and writes it, its key and the authority's certificate
-// into files of a folder.
+// Write issues a certificate and writes it, its key and the CA's certificate to files in dir.
 func (a *Authority) Write(dir, name string, hosts ...string) (certificate.Files, error) {
 	files := certificate.Files{
 		Cert: filepath.Join(dir, "tls.crt"), Key: filepath.Join(dir, "tls.key"), ClientCA: filepath.Join(dir, "ca.crt"),

@@ -19,26 +19,27 @@ import (
 // AnnotationIgnoreEarlierBackups set to "true" on a KVCluster removes the condition EarlierBackups.
 const AnnotationIgnoreEarlierBackups = "ringkv.dev/ignore-earlier-backups"
 
-// Place is what pods have mounted to reach the place of backups. It is empty if they need
-// nothing: the bucket knows them by their identity.
+// BackupMounts is what pods mount to reach a backup location. It is empty if they need nothing, as with workload
+// identity.
 type Place struct {
-	SecretName string // with the credentials of a bucket
-	ClaimName  string // of a volume that all pods share
-	// Awaited makes the nodes answer LOADING until they have a cluster map. It is only for the location of a restore.
+	SecretName string // Secret with the bucket's credentials
+	ClaimName  string // claim of a volume shared by all pods
+	// AwaitRestore makes the nodes reply LOADING until they have a cluster map. It applies only to the location of a
+	// restore.
 	Awaited bool
 }
 
 const awaitRestoreVariable = "RINGKV_AWAIT_RESTORE"
 
-// PlaceOf is what pods need for a place.
+// MountsFor returns the mounts needed for a backup location.
 func PlaceOf(p *v1alpha1.BackupPlace) Place {
 	return Place{SecretName: p.SecretName, ClaimName: p.VolumeClaimName}
 }
 
-// door is where pods have the things of a Place. Older builds of the node know nothing of
-// it, so they are told by the environment.
+// mountPoints describes where a pod mounts its BackupMounts. The path is passed in an environment variable, which older
+// node versions ignore.
 type door struct {
-	credentials, volume string // names of volumes, and of the folders where they are
+	credentials, volume string // volume names, also used as directory names
 	variable            string
 	readOnly            bool
 }
@@ -48,8 +49,8 @@ var (
 	restoreDoor = door{"restore-credentials", "restore", "RINGKV_RESTORE_CREDENTIALS", true}
 )
 
-// mount gives a pod what it needs for a place. It starts without the Secret, too: the kubelet
-// brings the files when there is one, and keeps them up to date.
+// mount adds the mounts to a pod. The Secret is optional, so the pod starts without it; the kubelet adds the files once
+// it exists and keeps them up to date.
 func (p Place) mount(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.ContainerApplyConfiguration, d door) {
 	if p.SecretName != "" {
 		spec.WithVolumes(corev1ac.Volume().WithName(d.credentials).
@@ -67,13 +68,13 @@ func (p Place) mount(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.Con
 	}
 }
 
-// BackupOf returns what the pods of a StatefulSet have for their backups.
+// BackupMountsOf returns the backup mounts in a StatefulSet's pod template.
 func BackupOf(set *appsv1.StatefulSet) Place { return placeIn(&set.Spec.Template.Spec, backupDoor) }
 
-// BackupOfPod returns what a pod has for its backups.
+// BackupMountsOfPod returns the backup mounts of a pod.
 func BackupOfPod(pod *corev1.Pod) Place { return placeIn(&pod.Spec, backupDoor) }
 
-// RestoreOf returns what the pods of a StatefulSet have for what they began with.
+// RestoreMountsOf returns the restore mounts in a StatefulSet's pod template.
 func RestoreOf(set *appsv1.StatefulSet) Place {
 	p := placeIn(&set.Spec.Template.Spec, restoreDoor)
 	p.Awaited = slices.ContainsFunc(set.Spec.Template.Spec.Containers, func(c corev1.Container) bool {
@@ -94,10 +95,11 @@ func placeIn(spec *corev1.PodSpec, d door) (p Place) {
 	return p
 }
 
-// BackupURL is the URL of a place as the nodes see it: folders are on a volume of theirs.
+// BackupURL returns the URL of a backup location as the nodes see it: a file URL is made relative to the mounted
+// volume.
 func BackupURL(url string) string { return onVolume(url, backupDoor) }
 
-// RestoreURL is the same for what a cluster begins with.
+// RestoreURL is like BackupURL, for the location of a restore.
 func RestoreURL(url string) string { return onVolume(url, restoreDoor) }
 
 func onVolume(url string, d door) string {
@@ -105,24 +107,23 @@ func onVolume(url string, d door) string {
 	if !ok {
 		return url
 	}
-	return "file://" + path.Join("/"+d.volume, path.Clean("/"+folder)) // no .. leads out of it
+	return "file://" + path.Join("/"+d.volume, path.Clean("/"+folder)) // Clean keeps ".." from escaping the volume
 }
 
 var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
 
-// BackupName is the KVBackup of a backup that nobody made one for. Backups may have names that
-// objects cannot have.
+// BackupName returns the name of the KVBackup that the operator creates for a backup. Backup names need not be valid
+// object names.
 func BackupName(cluster, backup string) string {
 	name := strings.Trim(notInNames.ReplaceAllString(strings.ToLower(backup), "-"), "-")
-	if name != backup { // another one could get the same name
+	if name != backup { // add a hash to avoid collisions
 		sum := sha256.Sum256([]byte(backup))
 		name = strings.TrimPrefix(name+"-"+hex.EncodeToString(sum[:3]), "-")
 	}
-	return cluster + "." + name // no cluster has a dot in its name
+	return cluster + "." + name // cluster names contain no dots
 }
 
-// Backup is the KVBackup of a backup that nobody made one for. It has no owner: backups outlive
-// their KVCluster.
+// Backup returns the KVBackup for a backup that has none. It has no owner, because backups outlive their KVCluster.
 func Backup(c *v1alpha1.KVCluster, backup string) *v1alpha1.KVBackup {
 	return &v1alpha1.KVBackup{
 		ObjectMeta: metav1.ObjectMeta{

@@ -9,8 +9,8 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// convert turns an API type into its apply configuration. The two have the same
-// JSON form, which is what they are for: failing is a programming error.
+// convert converts between an API type and its apply configuration. The two have the same JSON form by design, so a
+// failure is a programming error and panics.
 func convert[T any](in any) *T {
 	b, err := json.Marshal(in)
 	if err != nil {
@@ -23,7 +23,7 @@ func convert[T any](in any) *T {
 	return out
 }
 
-// Owner is the reference that ties an object to its KVCluster.
+// Owner returns the controller reference to a KVCluster.
 func Owner(c *v1alpha1.KVCluster) *metav1ac.OwnerReferenceApplyConfiguration {
 	return metav1ac.OwnerReference().
 		WithAPIVersion(v1alpha1.GroupVersion.String()).

@@ -9,15 +9,12 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// DisruptionBudget lets a drain take one pod at a time, or is nil when the
-// cluster should have none.
+// DisruptionBudget returns a budget that lets a drain evict one pod at a time, or nil for a single-node cluster.
 //
-// A cluster of one node has none: there is nothing that a budget could keep
-// available, and a pod that is not ready could then never be drained. Every
-// other one does, with replicationFactor 1 too, where it keeps a drain of many
-// machines from stopping all partitions at once. Pods that are not ready may be
-// evicted only while the others are healthy (the API's default): a node that is
-// still reading its log may be needed for a quorum.
+// With one node, a budget could keep nothing available, and a pod that is not ready could never be drained. Every
+// larger cluster has a budget, even with replicationFactor 1, where it keeps a drain of many machines from stopping all
+// partitions at once. Pods that are not ready may be evicted only while the others are healthy (the API's default),
+// because a node that is still replaying its log may be needed for a quorum.
 func DisruptionBudget(c *v1alpha1.KVCluster) *policyv1ac.PodDisruptionBudgetApplyConfiguration {
 	if c.Spec.Nodes <= 1 {
 		return nil
@@ -30,8 +27,8 @@ func DisruptionBudget(c *v1alpha1.KVCluster) *policyv1ac.PodDisruptionBudgetAppl
 			WithSelector(metav1ac.LabelSelector().WithMatchLabels(SelectorLabels(c.Name))))
 }
 
-// ServiceAccount is the account of the pods. They do not speak to the API
-// server: it has no rights, and its token is not mounted.
+// ServiceAccount returns the pods' service account. The pods do not use the API server, so it has no permissions and
+// its token is not mounted.
 func ServiceAccount(c *v1alpha1.KVCluster) *corev1ac.ServiceAccountApplyConfiguration {
 	return corev1ac.ServiceAccount(ServiceAccountName(c.Name), c.Namespace).
 		WithLabels(Labels(c)).

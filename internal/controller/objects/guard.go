@@ -13,20 +13,20 @@ import (
 	corev1ac "k8s.io/client-go/applyconfigurations/core/v1"
 )
 
-// Guard is by what the nodes know each other, the operator and their clients. Older builds
-// of the node know nothing of it: what they may ignore is given in the environment, and
-// what they must not is an argument, at which they stop.
+// Security describes how nodes authenticate each other, the operator and their clients. Older node versions do not
+// support these settings. Those that they may ignore are passed in the environment; those that they must not ignore are
+// passed as flags, which makes them exit.
 type Guard struct {
-	// PeerSecret has the certificate of the nodes (tls.crt, tls.key, ca.crt).
+	// PeerSecret names the Secret with the node certificate (tls.crt, tls.key, ca.crt).
 	PeerSecret string
-	// RequirePeerTLS has a node without a map, as a new one is, refuse whoever comes without a
-	// certificate. The others do as the map says.
+	// RequirePeerTLS makes a node without a cluster map, such as a new one, reject peers without a certificate. Other
+	// nodes follow the map.
 	RequirePeerTLS bool
-	// AllowPlain is for the way back: it takes RequirePeerTLS from nodes that were told.
+	// AllowPlain explicitly turns off RequirePeerTLS on nodes that had it. It is used while peer TLS is being disabled.
 	AllowPlain bool
-	// RequireLogin has a node that knows of no users yet serve nobody.
+	// RequireLogin makes a node reject all clients until it has received the users.
 	RequireLogin bool
-	// MetricsLogin guards the metrics as well.
+	// MetricsLogin requires a login for metrics as well.
 	MetricsLogin bool
 }
 
@@ -41,15 +41,15 @@ const (
 	argumentNeedsLogin = "--require-login"
 )
 
-// annotationTemplate is a digest of the pod template without what matters to new volumes
-// only. Pods with the same one need no restart.
+// annotationTemplate holds a digest of the pod template, excluding the settings that affect only nodes with new
+// volumes. Pods with the current digest need no restart.
 const annotationTemplate = "ringkv.dev/template"
 
-// PeerName is the cluster's name in the certificates of its nodes.
+// PeerName returns the cluster's name in its node certificates.
 func PeerName(namespace, cluster string) string { return cluster + "." + namespace }
 
-// mount gives a node its certificate. The kubelet keeps the files up to date, and the node
-// looks at them at every connection.
+// mount mounts the node certificate. The kubelet keeps the files up to date, and the node checks them for every new
+// connection.
 func (g *Guard) mount(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.ContainerApplyConfiguration, name string) {
 	secret := corev1ac.SecretVolumeSource().WithSecretName(g.PeerSecret).WithDefaultMode(0o440)
 	for _, key := range []string{corev1.TLSCertKey, corev1.TLSPrivateKeyKey, ClientCAKey} {
@@ -57,7 +57,7 @@ func (g *Guard) mount(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.Co
 	}
 	spec.WithVolumes(corev1ac.Volume().WithName(peerVolume).WithSecret(secret))
 	ctr.WithVolumeMounts(corev1ac.VolumeMount().WithName(peerVolume).WithMountPath(peerDir).WithReadOnly(true)).
-		WithTerminationMessagePolicy(corev1.TerminationMessageFallbackToLogsOnError). // see StoppedAtLogin
+		WithTerminationMessagePolicy(corev1.TerminationMessageFallbackToLogsOnError). // see RejectedLoginFlag
 		WithEnv(
 			env(envPeerCert, peerDir+"/"+corev1.TLSCertKey),
 			env("RINGKV_PEER_KEY_FILE", peerDir+"/"+corev1.TLSPrivateKeyKey),
@@ -72,7 +72,7 @@ func (g *Guard) mount(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.Co
 	}
 }
 
-// close has a node let nobody in before it knows who may come.
+// applyStartupRestrictions makes a node reject peers and clients until it has learned which ones to accept.
 func (g *Guard) close(ctr *corev1ac.ContainerApplyConfiguration) {
 	if g.RequirePeerTLS {
 		ctr.WithEnv(env(envRequirePeerTLS, "true"))
@@ -86,17 +86,17 @@ func env(name, value string) *corev1ac.EnvVarApplyConfiguration {
 	return corev1ac.EnvVar().WithName(name).WithValue(value)
 }
 
-// digest tells pod templates apart; the container is not in its template yet.
+// digest returns a digest of a pod template and its container, which has not been added to it yet.
 func digest(template *corev1ac.PodTemplateSpecApplyConfiguration, ctr *corev1ac.ContainerApplyConfiguration) string {
 	b, err := json.Marshal([]any{template, ctr})
 	if err != nil {
-		panic(fmt.Sprintf("encode a pod template: %v", err)) // it is made here
+		panic(fmt.Sprintf("encode a pod template: %v", err)) // a generated template always encodes
 	}
 	sum := sha256.Sum256(b)
 	return hex.EncodeToString(sum[:8])
 }
 
-// GuardOf returns by what the pods of a StatefulSet are guarded; nil: by nothing.
+// SecurityOf returns the security settings in a StatefulSet's pod template, or nil if there are none.
 func GuardOf(set *appsv1.StatefulSet) *Guard {
 	pod := set.Spec.Template.Spec
 	i := slices.IndexFunc(pod.Volumes, func(v corev1.Volume) bool { return v.Name == peerVolume && v.Secret != nil })
@@ -119,8 +119,8 @@ func GuardOf(set *appsv1.StatefulSet) *Guard {
 	return g
 }
 
-// Current tells whether a pod runs what the StatefulSet's template says, but for what
-// matters to new volumes only.
+// IsPodCurrent reports whether a pod runs the StatefulSet's template, ignoring settings that affect only nodes with new
+// volumes.
 func Current(set *appsv1.StatefulSet, pod *corev1.Pod) bool {
 	if pod.Labels[appsv1.ControllerRevisionHashLabelKey] == set.Status.UpdateRevision {
 		return true
@@ -131,7 +131,7 @@ func Current(set *appsv1.StatefulSet, pod *corev1.Pod) bool {
 		wanted[restarted] == pod.Annotations[restarted]
 }
 
-// StoppedAtLogin tells whether a pod does not run since its build knows no logins.
+// RejectedLoginFlag reports whether a pod exited because its version does not support --require-login.
 func StoppedAtLogin(pod *corev1.Pod) bool {
 	for _, c := range pod.Status.ContainerStatuses {
 		for _, ended := range []*corev1.ContainerStateTerminated{c.State.Terminated, c.LastTerminationState.Terminated} {

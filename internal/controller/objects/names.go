@@ -14,17 +14,17 @@ import (
 const (
 	PortRESP    = 6379 // RESP; any node serves any key
 	PortHTTP    = 8080 // HTTP and gRPC; any node serves any key
-	PortCluster = 6380 // RESP for clients of Redis Cluster, which are sent to the leader
+	PortCluster = 6380 // RESP for Redis Cluster clients, which are redirected to the leader
 	PortPeer    = 7000 // between nodes, and from the operator
 	PortMetrics = 9090 // metrics, liveness and readiness
 
-	PortOutside    = 6381 // as PortCluster, for clients outside of Kubernetes; with service.outsideAddress
-	PortRESPTLS    = 6389 // as PortRESP; with spec.tls
-	PortClusterTLS = 6390 // as PortCluster; with spec.tls
-	PortHTTPS      = 8443 // as PortHTTP; with spec.tls
+	PortOutside    = 6381 // like PortCluster, for clients outside Kubernetes; with service.outsideAddress
+	PortRESPTLS    = 6389 // like PortRESP; with spec.tls
+	PortClusterTLS = 6390 // like PortCluster; with spec.tls
+	PortHTTPS      = 8443 // like PortHTTP; with spec.tls
 )
 
-// The labels that the operator puts on all it makes.
+// The labels that the operator sets on every object it creates.
 const (
 	LabelName      = "app.kubernetes.io/name"
 	LabelInstance  = "app.kubernetes.io/instance"
@@ -50,52 +50,48 @@ const (
 	tlsDir    = "/tls"
 )
 
-// StatefulSetName is also the name that pods are counted from: NAME-0, NAME-1.
+// StatefulSetName returns the name of the StatefulSet, which is also the prefix of its pod names: NAME-0, NAME-1.
 func StatefulSetName(cluster string) string { return cluster }
 
-// ServiceName is the Service that clients use.
+// ServiceName returns the name of the client Service.
 func ServiceName(cluster string) string { return cluster }
 
-// HeadlessName is the Service that gives every pod its stable DNS name.
+// HeadlessName returns the name of the Service that gives each pod a stable DNS name.
 func HeadlessName(cluster string) string { return cluster + "-nodes" }
 
-// ServiceAccountName is the account of the pods. It has no rights.
+// ServiceAccountName returns the name of the pods' service account.
 func ServiceAccountName(cluster string) string { return cluster + "-nodes" }
 
-// DisruptionBudgetName is the PodDisruptionBudget of the pods.
+// DisruptionBudgetName returns the name of the PodDisruptionBudget.
 func DisruptionBudgetName(cluster string) string { return cluster + "-nodes" }
 
-// RecordName is the ConfigMap that keeps the coordinator's record.
+// RecordName returns the name of the ConfigMap that stores the coordinator's record.
 func RecordName(cluster string) string { return cluster + "-map" }
 
-// AuthorityName is the Secret with the authority that signs the cluster's certificates, if
-// the operator made it. No pod has it.
+// AuthorityName returns the name of the Secret with the operator-managed CA. No pod mounts it.
 func AuthorityName(cluster string) string { return cluster + "-ca" }
 
-// PeerSecretName is the Secret with the certificate of the nodes, if the operator made it.
+// PeerSecretName returns the name of the Secret with the operator-managed node certificate.
 func PeerSecretName(cluster string) string { return cluster + "-peer" }
 
-// ViewerSecretName is the Secret with a certificate for people and tools that look at the
-// nodes through the peer port.
+// ViewerSecretName returns the name of the Secret with a certificate for read-only access to the peer port.
 func ViewerSecretName(cluster string) string { return cluster + "-viewer" }
 
-// AccessSecretName is the Secret with the password of the user default, if spec.access names
-// no other.
+// AccessSecretName returns the name of the Secret with the default user's password, unless spec.access names another.
 func AccessSecretName(cluster string) string { return cluster + "-access" }
 
-// UserSecretName is the Secret with the password of a KVUser that names no other.
+// UserSecretName returns the default name of the Secret with a KVUser's password.
 func UserSecretName(user string) string { return user + "-kv" }
 
-// PodName is the pod with that ordinal.
+// PodName returns the name of the pod with the given ordinal.
 func PodName(cluster string, ordinal int) string { return fmt.Sprintf("%s-%d", cluster, ordinal) }
 
-// ClaimName is the volume claim of the pod with that ordinal.
+// ClaimName returns the name of the volume claim of the pod with the given ordinal.
 func ClaimName(cluster string, ordinal int) string {
 	return volumeName + "-" + PodName(cluster, ordinal)
 }
 
-// Ordinal tells the ordinal of a pod of the cluster by its name, and false for
-// a name that is none of its pods'.
+// Ordinal parses the ordinal from a pod name. It returns false if the name is not that of one of the cluster's pods.
 func Ordinal(cluster, pod string) (int, bool) {
 	digits, ok := strings.CutPrefix(pod, cluster+"-")
 	if !ok {
@@ -108,7 +104,7 @@ func Ordinal(cluster, pod string) (int, bool) {
 	return n, true
 }
 
-// ClaimOrdinal tells the ordinal of the pod that a volume claim belongs to.
+// ClaimOrdinal is like Ordinal, for the name of a volume claim.
 func ClaimOrdinal(cluster, claim string) (int, bool) {
 	pod, ok := strings.CutPrefix(claim, volumeName+"-")
 	if !ok {
@@ -117,22 +113,22 @@ func ClaimOrdinal(cluster, claim string) (int, bool) {
 	return Ordinal(cluster, pod)
 }
 
-// PodHost is the stable DNS name of a pod. It resolves before the pod is ready.
+// PodHost returns the stable DNS name of a pod. It resolves before the pod is ready.
 func PodHost(namespace, cluster, pod string) string {
 	return fmt.Sprintf("%s.%s.%s.svc", pod, HeadlessName(cluster), namespace)
 }
 
-// SelectorLabels select the pods of a cluster, and their volume claims.
+// SelectorLabels returns the labels that select a cluster's pods and volume claims.
 func SelectorLabels(cluster string) map[string]string {
 	return map[string]string{LabelName: AppName, LabelInstance: cluster, LabelComponent: component}
 }
 
-// Selector is SelectorLabels as a label selector.
+// Selector returns SelectorLabels as a label selector.
 func Selector(cluster string) labels.Selector {
 	return labels.SelectorFromSet(SelectorLabels(cluster))
 }
 
-// Labels are the labels of every object of the cluster.
+// Labels returns the labels set on every object of the cluster.
 func Labels(c *v1alpha1.KVCluster) map[string]string {
 	l := SelectorLabels(c.Name)
 	l[LabelManagedBy] = Manager

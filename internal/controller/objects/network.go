@@ -10,12 +10,12 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// NetworkPolicyName is the NetworkPolicy of the pods.
+// NetworkPolicyName returns the name of the pods' NetworkPolicy.
 func NetworkPolicyName(cluster string) string { return cluster + "-nodes" }
 
-// NetworkPolicy lets those reach the pods whom spec.networkPolicy names, and the cluster's own
-// pods and the operator, who runs in that namespace ("" if that is not known), reach port 7000.
-// It is nil if the spec asks for none.
+// NetworkPolicy returns a policy that admits the sources listed in spec.networkPolicy, and admits the cluster's own
+// pods and the operator to the peer port. operator is the operator's namespace, or "" if unknown. It returns nil if
+// spec.networkPolicy is unset.
 func NetworkPolicy(c *v1alpha1.KVCluster, operator string) *networkingv1ac.NetworkPolicyApplyConfiguration {
 	wish := c.Spec.NetworkPolicy
 	if wish == nil {
@@ -38,7 +38,7 @@ func NetworkPolicy(c *v1alpha1.KVCluster, operator string) *networkingv1ac.Netwo
 		WithPodSelector(metav1ac.LabelSelector().WithMatchLabels(SelectorLabels(c.Name))).
 		WithPolicyTypes(networkingv1.PolicyTypeIngress).
 		WithIngress(nodes, from(clients, wish.Clients))
-	if len(wish.Metrics) > 0 { // a rule without anybody would be for everybody
+	if len(wish.Metrics) > 0 { // a rule without sources would allow all traffic
 		spec.WithIngress(from(ingress(PortMetrics), wish.Metrics))
 	}
 	return networkingv1ac.NetworkPolicy(NetworkPolicyName(c.Name), c.Namespace).

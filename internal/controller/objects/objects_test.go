@@ -35,7 +35,7 @@ func golden(t *testing.T, name string, obj any) {
 	require.Equal(t, string(want), string(got), "run with -update if this is meant")
 }
 
-// plain is a KVCluster that sets nothing, as the API server completes it.
+// defaultCluster returns a KVCluster with an empty spec, as defaulted by the API server.
 func plain() *v1alpha1.KVCluster {
 	return &v1alpha1.KVCluster{
 		ObjectMeta: metav1.ObjectMeta{Name: "demo", Namespace: "shop", UID: "11111111-2222-3333-4444-555555555555"},
@@ -47,7 +47,7 @@ func plain() *v1alpha1.KVCluster {
 	}
 }
 
-// rich is a KVCluster that sets all that has to do with objects.
+// fullCluster returns a KVCluster that sets every field that affects the generated objects.
 func rich() *v1alpha1.KVCluster {
 	c := plain()
 	c.Spec.Nodes = 5
@@ -118,14 +118,14 @@ func TestNodesAreToldOfTheCollector(t *testing.T) {
 	require.Contains(t, set.Spec.Template.Spec.Containers[0].Env, *told)
 }
 
-// The golden files of older forms are what earlier operators wrote. They are never renewed.
+// The golden files of older template versions are the output of earlier operators and must never be regenerated.
 func TestAnUpgradeOfTheOperatorRestartsNoPod(t *testing.T) {
 	raw, err := os.ReadFile("testdata/rich-statefulset-whole-secret.golden.yaml")
 	require.NoError(t, err)
 	live := &appsv1.StatefulSet{}
 	require.NoError(t, yaml.UnmarshalStrict(raw, live))
 	before := live.Spec.Template
-	live.Spec.Template.Spec.DNSPolicy = corev1.DNSClusterFirst // as the API server fills in
+	live.Spec.Template.Spec.DNSPolicy = corev1.DNSClusterFirst // defaulted by the API server
 
 	c := rich()
 	in := StatefulSetInput{Image: "ghcr.io/ringkv/ringkv:v1", TLS: c.Spec.TLS, Live: live}
@@ -199,7 +199,7 @@ func TestASingleNodeHasNoBudgetThatBlocksItsDrain(t *testing.T) {
 
 func TestTheOperatorsLabelsWinOverTheUsers(t *testing.T) {
 	c := plain()
-	c.Spec.PodLabels = map[string]string{LabelInstance: "other", "mine": "yes"} // the schema refuses it, an old object may have it
+	c.Spec.PodLabels = map[string]string{LabelInstance: "other", "mine": "yes"} // the schema rejects this, but an old object may have it
 	template := StatefulSet(c, StatefulSetInput{}).Spec.Template
 	require.Equal(t, "demo", template.Labels[LabelInstance])
 	require.Equal(t, "yes", template.Labels["mine"])

@@ -12,17 +12,17 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// nobody is the user and group that nodes run as.
+// nonRootID is the user and group ID that nodes run as.
 const nobody = 65532
 
-// A node that is asked to stop gives its leaderships away first, within
-// drainSeconds; what is left of graceSeconds is for closing its log.
+// A stopping node first transfers its leaderships, within drainSeconds. The rest of graceSeconds is for closing its
+// log.
 const (
 	drainSeconds = 20
 	graceSeconds = 60
 )
 
-// podTemplate is the template of a node's pod.
+// podTemplate builds the given version of the pod template.
 func podTemplate(c *v1alpha1.KVCluster, in StatefulSetInput, f form) *corev1ac.PodTemplateSpecApplyConfiguration {
 	labels := maps.Clone(c.Spec.PodLabels)
 	if labels == nil {
@@ -67,9 +67,8 @@ func podTemplate(c *v1alpha1.KVCluster, in StatefulSetInput, f form) *corev1ac.P
 	return template
 }
 
-// container runs one node. What can change while the cluster runs (reads, sync,
-// compaction and the like) travels in the cluster map and not in the arguments:
-// a change of it restarts nothing.
+// container builds the kvnode container. Settings that can change at run time (reads, sync, compaction and so on) are
+// distributed in the cluster map rather than as arguments, so changing them restarts nothing.
 func container(c *v1alpha1.KVCluster, image string) *corev1ac.ContainerApplyConfiguration {
 	host := PodHost(c.Namespace, c.Name, "$(POD_NAME)")
 	ctr := corev1ac.Container().
@@ -104,10 +103,9 @@ func container(c *v1alpha1.KVCluster, image string) *corev1ac.ContainerApplyConf
 			WithAllowPrivilegeEscalation(false).
 			WithReadOnlyRootFilesystem(true).
 			WithCapabilities(corev1ac.Capabilities().WithDrop("ALL"))).
-		// Reading a large log back takes time, and a node that is killed for it
-		// would start all over: half an hour before the kubelet gives up.
+		// Replaying a large log is slow, and a node killed during replay would start over. Allow 30 minutes.
 		WithStartupProbe(probe("/healthz").WithPeriodSeconds(1).WithFailureThreshold(1800)).
-		// A node whose disk stalls for a while is better left alone.
+		// Do not restart a node for a temporary disk stall.
 		WithLivenessProbe(probe("/healthz").WithPeriodSeconds(10).WithFailureThreshold(6)).
 		WithReadinessProbe(probe("/readyz").WithPeriodSeconds(2).WithFailureThreshold(2))
 	if address := c.Spec.Service.ClusterAddress; address != "" {
@@ -118,7 +116,7 @@ func container(c *v1alpha1.KVCluster, image string) *corev1ac.ContainerApplyConf
 			WithPorts(containerPort("outside", PortOutside))
 	}
 	if c.Spec.OTLPEndpoint != "" {
-		ctr.WithEnv(env("RINGKV_OTLP_ENDPOINT", c.Spec.OTLPEndpoint)) // earlier builds ignore it
+		ctr.WithEnv(env("RINGKV_OTLP_ENDPOINT", c.Spec.OTLPEndpoint)) // older versions ignore it
 	}
 	if r := c.Spec.Resources; len(r.Limits)+len(r.Requests)+len(r.Claims) > 0 {
 		ctr.WithResources(convert[corev1ac.ResourceRequirementsApplyConfiguration](r))
@@ -136,8 +134,8 @@ func probe(path string) *corev1ac.ProbeApplyConfiguration {
 		WithHTTPGet(corev1ac.HTTPGetAction().WithPath(path).WithPort(intstr.FromString("metrics")))
 }
 
-// place says where the pod may run: as the KVCluster wants it, else spread
-// softly, so that a small Kubernetes cluster can still run all of it.
+// applyPlacement sets the pod's scheduling constraints from spec.placement. By default, spreading is only preferred, so
+// that all pods fit into a small Kubernetes cluster.
 func place(spec *corev1ac.PodSpecApplyConfiguration, c *v1alpha1.KVCluster) {
 	p := c.Spec.Placement
 	spec.WithNodeSelector(p.NodeSelector)

@@ -15,13 +15,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// The ConfigMap that keeps the coordinator's record. A ConfigMap holds 1 MiB at most;
-// the record of a very large cluster is longer, and is compressed then:
+// The format of the ConfigMap that stores the coordinator's record. A ConfigMap holds at most 1 MiB, so the record of a
+// very large cluster is compressed:
 //
-//	format        key                            written
-//	1             record.json                    while it fits
-//	2             record.json.gz, in Base64      else; a build that knows format 1 only
-//	                                             refuses it by its number
+//	format   key                        used
+//	1        record.json                if the record fits
+//	2        record.json.gz, in Base64  otherwise
+//
+// A version that supports only format 1 rejects format 2 by its number.
 const (
 	recordFormat = "format"
 	formatOne    = "1"
@@ -29,14 +30,13 @@ const (
 	formatTwo    = "2"
 	packedKey    = "record.json.gz"
 
-	// longestPlain leaves a little of a ConfigMap's 1,048,576 bytes for what others
-	// may add to it.
+	// maxUncompressedSize leaves some of a ConfigMap's 1,048,576 bytes for other writers.
 	longestPlain = 1_000_000
-	// longestRecord bounds what a compressed record may unpack to.
+	// maxRecordSize bounds the size of a record after decompression.
 	longestRecord = 64 << 20
 )
 
-// RecordData is the content of the ConfigMap for a record.
+// RecordData encodes a record as ConfigMap data.
 func RecordData(r *coordinator.Record) (map[string]string, error) {
 	plain, err := json.Marshal(r)
 	if err != nil {
@@ -54,7 +54,7 @@ func RecordData(r *coordinator.Record) (map[string]string, error) {
 	return map[string]string{recordFormat: formatTwo, packedKey: base64.StdEncoding.EncodeToString(packed.Bytes())}, nil
 }
 
-// ReadRecord returns the record that a ConfigMap keeps.
+// ReadRecord decodes the record in a ConfigMap.
 func ReadRecord(cm *corev1.ConfigMap) (*coordinator.Record, error) {
 	plain := []byte(cm.Data[recordKey])
 	switch format := cm.Data[recordFormat]; format {

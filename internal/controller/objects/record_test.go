@@ -12,7 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// record is that of a cluster with the longest names that there can be.
+// newLargeRecord returns the record of a cluster with the longest possible names.
 func record(nodes, partitions, copies int) *coordinator.Record {
 	name, namespace := strings.Repeat("n", 52), strings.Repeat("s", 63)
 	r := &coordinator.Record{ClusterID: cluster.NewClusterID(), Initialized: true, Map: &cluster.Map{Partitions: partitions, Settings: cluster.DefaultSettings()}}

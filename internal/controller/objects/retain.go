@@ -16,8 +16,8 @@ const AnnotationClusterUID = "ringkv.dev/cluster-uid"
 // AnnotationDeleteBackup set to "true" on a KVBackup makes its deletion delete the backup even if it is one of the last.
 const AnnotationDeleteBackup = "ringkv.dev/delete-backup"
 
-// NoPrune returns the annotations that keep Argo CD from deleting an object without an owner. When it tracks by label, it takes
-// everything with LabelInstance for part of the Application of that name.
+// NoPrune returns the annotations that keep Argo CD from deleting an ownerless object. With label-based tracking, it
+// treats every object with LabelInstance as part of the Application of that name.
 func NoPrune() map[string]string {
 	return map[string]string{
 		"argocd.argoproj.io/sync-options":    "Prune=false,Delete=false",
@@ -25,22 +25,24 @@ func NoPrune() map[string]string {
 	}
 }
 
-// RecordAnnotations are the annotations of the cluster record.
+// RecordAnnotations returns the annotations of the cluster record.
 func RecordAnnotations(c *v1alpha1.KVCluster) map[string]string {
 	annotations := map[string]string{AnnotationClusterUID: string(c.UID)}
 	maps.Copy(annotations, NoPrune())
 	return annotations
 }
 
-// RecordOwner is the reference that ties an object to the cluster record.
+// RecordOwner returns an owner reference to the cluster record.
 func RecordOwner(record metav1.Object) metav1.OwnerReference {
 	return metav1.OwnerReference{APIVersion: "v1", Kind: "ConfigMap", Name: record.GetName(), UID: record.GetUID()}
 }
 
-// RetainedPasswordName is the Secret that keeps the generated password for as long as the volumes exist.
+// RetainedPasswordName returns the name of the Secret that keeps the generated password for as long as the volumes
+// exist.
 func RetainedPasswordName(cluster string) string { return cluster + "-retained-password" }
 
-// RetainedPassword is that Secret, without a name yet. It is deleted with the cluster record.
+// RetainedPassword returns the Secret for the retained password. The caller sets its name. It is deleted with the
+// cluster record.
 func RetainedPassword(c *v1alpha1.KVCluster, record metav1.Object, data map[string][]byte) *corev1.Secret {
 	owner := RecordOwner(record)
 	owner.Controller = ptr.To(true)

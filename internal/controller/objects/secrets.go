@@ -22,7 +22,7 @@ const (
 	uriKey              = "uri"
 )
 
-// Secret is one of a KVCluster, without a name yet.
+// Secret returns a Secret owned by a KVCluster. The caller sets its name.
 func Secret(c *v1alpha1.KVCluster, kind corev1.SecretType, data map[string][]byte) *corev1.Secret {
 	return &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{
@@ -33,7 +33,7 @@ func Secret(c *v1alpha1.KVCluster, kind corev1.SecretType, data map[string][]byt
 	}
 }
 
-// UserSecret is one of a KVUser, without a name yet.
+// UserSecret returns a Secret owned by a KVUser. The caller sets its name.
 func UserSecret(u *v1alpha1.KVUser, data map[string][]byte) *corev1.Secret {
 	return &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{
@@ -44,8 +44,8 @@ func UserSecret(u *v1alpha1.KVUser, data map[string][]byte) *corev1.Secret {
 	}
 }
 
-// Credentials are all that an application needs to use a KVCluster as a user. The authority is
-// that of spec.tls, for clients that do not know it; nil if there is none.
+// Credentials returns the Secret data that an application needs to connect to a KVCluster as user. authority is the CA
+// certificate of spec.tls, or nil.
 func Credentials(c *v1alpha1.KVCluster, user, password string, authority []byte) map[string][]byte {
 	scheme, port := "redis", PortRESP
 	if c.Spec.TLS != nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// HeadlessService gives every pod a stable DNS name. Nodes must find each other
-// before they are ready, since being ready needs the others.
+// HeadlessService returns the Service that gives each pod a stable DNS name. It includes pods that are not ready,
+// because nodes must reach each other to become ready.
 func HeadlessService(c *v1alpha1.KVCluster) *corev1ac.ServiceApplyConfiguration {
 	return corev1ac.Service(HeadlessName(c.Name), c.Namespace).
 		WithLabels(Labels(c)).
@@ -29,11 +29,11 @@ func HeadlessService(c *v1alpha1.KVCluster) *corev1ac.ServiceApplyConfiguration 
 			WithPorts(clientPorts(c)...))
 }
 
-// ClientService is what clients connect to: the ready pods, any of which serves
-// any key. Clients of Redis Cluster learn from it where the pods themselves are.
+// ClientService returns the Service that clients connect to. It selects the ready pods, any of which serves any key.
+// Redis Cluster clients use it to discover the pods' own addresses.
 //
-// live is the Service that there is, nil for none. The class of a load balancer can
-// only change by way of another type, so for one pass the Service is none.
+// live is the existing Service, or nil. The class of a load balancer can only be changed by switching to another
+// Service type first, so in that case the result is a ClusterIP Service for one pass.
 func ClientService(c *v1alpha1.KVCluster, live *corev1.Service) *corev1ac.ServiceApplyConfiguration {
 	wish := c.Spec.Service
 	if live != nil && live.Spec.Type == corev1.ServiceTypeLoadBalancer && wish.LoadBalancerClass != nil && !ptr.Equal(live.Spec.LoadBalancerClass, wish.LoadBalancerClass) {
@@ -60,7 +60,7 @@ func ClientService(c *v1alpha1.KVCluster, live *corev1.Service) *corev1ac.Servic
 		WithSpec(spec)
 }
 
-// clientPorts are the ports that clients use.
+// clientPorts returns the Service ports for clients.
 func clientPorts(c *v1alpha1.KVCluster) []*corev1ac.ServicePortApplyConfiguration {
 	ports := []*corev1ac.ServicePortApplyConfiguration{
 		servicePort("resp", PortRESP),
@@ -83,8 +83,8 @@ func serviceType(wish v1alpha1.ServiceSpec) corev1.ServiceType {
 	return wish.Type
 }
 
-// servicePort is a port that the pods serve under the same number. It is not
-// found by name, so that a Service can get a port without a change of the pods.
+// servicePort returns a port that targets the same number on the pods. Targeting by number rather than name lets a
+// Service gain a port without a change to the pods.
 func servicePort(name string, port int32) *corev1ac.ServicePortApplyConfiguration {
 	return corev1ac.ServicePort().
 		WithName(name).

@@ -28,8 +28,9 @@ const (
 
 type spec = v1alpha1.KVClusterSpec
 
-// restorable copies one setting each. Left out is whatever names other objects, which may be gone, and whatever decides what code
-// runs, with which rights, and who can reach it: the right to write to a bucket must not grant that.
+// restorable maps each restorable setting to a function that copies it. It excludes settings that reference other
+// objects, which may be gone, and settings that control what code runs, its permissions, or who can reach it: write
+// access to a bucket must not grant that control.
 var restorable = map[string]func(to, from *spec){
 	SettingNodes:        func(to, from *spec) { to.Nodes = from.Nodes },
 	"replicationFactor": func(to, from *spec) { to.ReplicationFactor = from.ReplicationFactor },
@@ -58,7 +59,7 @@ var restorable = map[string]func(to, from *spec){
 	},
 }
 
-// RestorableSettings are the fields that AnnotationRestoreSettings can name, sorted.
+// RestorableSettings returns the sorted field names that AnnotationRestoreSettings accepts.
 func RestorableSettings() []string { return slices.Sorted(maps.Keys(restorable)) }
 
 // RestoreSettings copies the named settings.
@@ -75,10 +76,10 @@ func RestoreSettings(to, from *v1alpha1.KVClusterSpec, names []string) error {
 	return nil
 }
 
-// longestSettings bounds the recorded spec, which travels in the cluster map.
+// maxSettingsSize bounds the recorded spec, which is distributed in the cluster map.
 const longestSettings = 32 << 10
 
-// RecordedSettings is the spec as backups record it; empty if it is too large.
+// RecordedSettings encodes the spec for recording in backups. It returns "" if the spec is too large.
 func RecordedSettings(s *v1alpha1.KVClusterSpec) string {
 	b, err := json.Marshal(withoutState(s))
 	if err != nil || len(b) > longestSettings {

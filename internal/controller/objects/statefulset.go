@@ -11,38 +11,33 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// StatefulSetInput is what the StatefulSet depends on besides the KVCluster.
+// StatefulSetInput holds the inputs to StatefulSet other than the KVCluster.
 type StatefulSetInput struct {
-	// Replicas follows the ring and is not always spec.nodes: it is raised
-	// before nodes join and lowered after they left.
+	// Replicas follows the cluster's membership and may differ from spec.nodes: it is raised before nodes join and
+	// lowered after they have left.
 	Replicas int32
-	// Image is spec.image, or what the operator chose when the cluster was made.
+	// Image is spec.image, or the image that the operator chose when the cluster was created.
 	Image string
-	// TLS is spec.tls, or what the pods serve with until its Secret can be used; nil
-	// for no TLS.
+	// TLS is spec.tls, or the pods' current settings while its Secret is unusable. Nil disables TLS.
 	TLS *v1alpha1.TLSSpec
-	// Guard is by what nodes know who comes to them; nil for nothing.
+	// Security holds the authentication settings, or nil for none.
 	Guard *Guard
-	// Backup is what nodes need to reach the place of their backups, and Restore the same for
-	// what the cluster begins with. Pods that have the latter keep it until something else
-	// about their template changes.
+	// Backup and Restore are the mounts for the backup location and for the initial restore. Pods keep the restore
+	// mounts until their template changes for another reason.
 	Backup, Restore Place
-	// VolumeSize and VolumeClass are those of the claim template, which cannot be
-	// changed afterwards: what spec.storage said when the StatefulSet was made. The
-	// class is nil for the default one.
+	// VolumeSize and VolumeClass go into the immutable claim template, so they are the values of spec.storage when the
+	// StatefulSet was created. A nil class selects the default.
 	VolumeSize  resource.Quantity
 	VolumeClass *string
-	// Live is the StatefulSet that there is; nil for none.
+	// Live is the existing StatefulSet, or nil.
 	Live *appsv1.StatefulSet
 }
 
-// StatefulSet runs the nodes.
+// StatefulSet returns the StatefulSet that runs the nodes.
 //
-// Pods start in parallel, since none waits for another. They are replaced only
-// by the operator (OnDelete), which looks at the partitions first. Volumes are
-// never deleted by the StatefulSet (Retain, whatever the KVCluster says): the
-// StatefulSet can be scaled or deleted by anybody, and only the operator has
-// the proof that a volume is empty.
+// Pods start in parallel, since none waits for another. Only the operator replaces them (OnDelete), after checking the
+// partitions. The StatefulSet never deletes volumes (Retain, regardless of the KVCluster's policy): anyone might scale
+// or delete it, and only the operator has proof that a volume is empty.
 func StatefulSet(c *v1alpha1.KVCluster, in StatefulSetInput) *appsv1ac.StatefulSetApplyConfiguration {
 	return appsv1ac.StatefulSet(StatefulSetName(c.Name), c.Namespace).
 		WithLabels(Labels(c)).

@@ -8,23 +8,21 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// form is a way to build the pod template of one and the same KVCluster. A change of
-// the template replaces every pod, so a better form is for new clusters, and for
-// others from the next change of their template on. Add a form for every change of
-// podTemplate that shows in the template of a KVCluster that did not change.
+// templateVersion selects how the pod template is built from a KVCluster. Changing the template replaces every pod, so
+// a new version applies only to new clusters, and to existing ones once their template changes anyway. Add a version
+// for every change to podTemplate that alters the template of an unchanged KVCluster.
 type form int
 
-// The forms, oldest first.
+// Template versions, oldest first.
 const (
-	wholeSecret form = iota // all of the TLS Secret is mounted
-	neededKeys              // only the keys that the node reads are
+	wholeSecret form = iota // mounts the whole TLS Secret
+	neededKeys              // mounts only the keys that the node reads
 
 	latest = neededKeys
 )
 
-// template is the pod template in the latest form, or in the older one that the
-// StatefulSet has now, if nothing else about it changes. So is it with what pods had mounted
-// for a restore.
+// template returns the latest version of the pod template. If nothing else has changed, it keeps the live StatefulSet's
+// older version and any mounts left over from a restore.
 func template(c *v1alpha1.KVCluster, in StatefulSetInput) *corev1ac.PodTemplateSpecApplyConfiguration {
 	next := podTemplate(c, in, latest)
 	if in.Live == nil {
@@ -48,7 +46,8 @@ func template(c *v1alpha1.KVCluster, in StatefulSetInput) *corev1ac.PodTemplateS
 	return next
 }
 
-// restartsNothing tells whether pods of a live template are current under config, too. See Current.
+// restartsNothing reports whether pods created from the live template would still be current under config. See
+// IsPodCurrent.
 func restartsNothing(live corev1.PodTemplateSpec, config *corev1ac.PodTemplateSpecApplyConfiguration) bool {
 	if digest := config.Annotations[annotationTemplate]; digest != "" {
 		return digest == live.Annotations[annotationTemplate]
@@ -56,9 +55,9 @@ func restartsNothing(live corev1.PodTemplateSpec, config *corev1ac.PodTemplateSp
 	return has(live, config)
 }
 
-// has tells whether a live template has all that config sets. Fields that config does
-// not set may have any value: the API server fills in defaults. So a change that only
-// takes fields out is not seen here; it is made in the older form.
+// templateMatches reports whether the live template has every value that config sets. Unset fields may have any value,
+// because the API server fills in defaults. A change that only removes fields therefore goes undetected and is applied
+// in the older version.
 func has(live corev1.PodTemplateSpec, config *corev1ac.PodTemplateSpecApplyConfiguration) bool {
 	wanted := convert[corev1.PodTemplateSpec](config)
 	// DeepDerivative compares numbers even if they are not set, so the one that the API server defaults is ignored here.

@@ -11,23 +11,22 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// ClientCAKey is where a Secret with a certificate has the authorities of clients, as
-// cert-manager writes it. The other keys are those of type kubernetes.io/tls.
+// ClientCAKey is the key of the CA certificates in a TLS Secret, following cert-manager. The other keys are those of
+// type kubernetes.io/tls.
 const ClientCAKey = "ca.crt"
 
-// What the nodes are told beside the names of files.
+// Optional TLS flags of kvnode.
 const (
 	requireClientCertificates = "--tls-client-ca-file=" + tlsDir + "/" + ClientCAKey
-	// refusePlain leaves the ports without TLS to kubectl port-forward. Images that do not know
-	// it do not start, and so open nothing that was to be closed.
+	// refusePlain restricts the plaintext ports to kubectl port-forward. Images that do not know the flag fail to
+	// start, so they never expose those ports.
 	refusePlain = "--plain-bind=localhost"
 )
 
-// serveTLS lets a pod serve Redis clients with the certificate in a Secret. It is
-// mounted as a folder, since the kubelet brings only that up to date, and not single
-// files (subPath); the node looks at the files at every connection. What else is in the
-// Secret stays out of the pod. The key can be read by the node's group, which is the
-// pod's fsGroup, and by nobody else.
+// serveTLS configures a pod to serve Redis clients with the certificate in a Secret. The Secret is mounted as a
+// directory, because the kubelet does not update subPath mounts; the node checks the files for every new connection.
+// Other keys of the Secret are not mounted. The private key is readable only by the node's group, which is the pod's
+// fsGroup.
 func serveTLS(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.ContainerApplyConfiguration, tls *v1alpha1.TLSSpec, f form) {
 	secret := corev1ac.SecretVolumeSource().WithSecretName(tls.SecretName).WithDefaultMode(0o440)
 	if f >= neededKeys {
@@ -55,8 +54,7 @@ func serveTLS(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.ContainerA
 	}
 }
 
-// neededOf are the keys of the Secret that a node reads. A pod does not start if one
-// that it mounts is missing.
+// requiredTLSKeys returns the keys of the Secret that a node reads. A pod does not start if a mounted key is missing.
 func neededOf(auth v1alpha1.ClientAuth) []string {
 	keys := []string{corev1.TLSCertKey, corev1.TLSPrivateKeyKey}
 	if auth == v1alpha1.ClientAuthRequire {
@@ -65,7 +63,7 @@ func neededOf(auth v1alpha1.ClientAuth) []string {
 	return keys
 }
 
-// TLSOf returns what the pods of a StatefulSet serve TLS with; nil for nothing.
+// TLSOf returns the TLS settings in a StatefulSet's pod template, or nil if there are none.
 func TLSOf(set *appsv1.StatefulSet) *v1alpha1.TLSSpec {
 	pod := set.Spec.Template.Spec
 	i := slices.IndexFunc(pod.Volumes, func(v corev1.Volume) bool { return v.Name == tlsVolume && v.Secret != nil })

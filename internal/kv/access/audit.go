@@ -12,10 +12,10 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// Audit keeps account of who came in and who was refused, on all ports of a node: for the log, for
-// ACL LOG and for metrics. It also slows down who guesses passwords. Any goroutine may use it.
+// Audit records logins and denied requests on all ports of a node, for the log, ACL LOG and metrics. It also throttles
+// password guessing. It is safe for concurrent use.
 type Audit struct {
-	// Logins has the log tell of every login, and not only of those that fail.
+	// Logins enables logging of successful logins in addition to failed ones.
 	Logins bool
 
 	logger  *slog.Logger
@@ -23,7 +23,7 @@ type Audit struct {
 	guesses guesses
 
 	mu      sync.Mutex
-	unsaid  int // refusals that the log did not get; guarded by mu
+	unsaid  int // log lines dropped by logLimiter; guarded by mu
 	logins  map[Login]uint64
 	denied  map[Reason]uint64
 	bare    uint64 // logins without TLS
@@ -31,9 +31,9 @@ type Audit struct {
 	entries []Entry // newest first
 }
 
-// Login is what logins are counted by.
+// Login holds the labels by which logins are counted.
 type Login struct {
-	User   string // "other" beyond the first hundred users, and for names that no user has
+	User   string // "other" beyond the first hundred users, and for unknown names
 	Result string // "ok" or "failed"
 }
 
@@ -50,10 +50,10 @@ type Entry struct {
 	Updated time.Time
 }
 
-// From is where somebody was refused.
+// From describes the origin of a request.
 type From struct {
 	Address string
-	Bare    bool          // without TLS: whoever is in between has read the password
+	Bare    bool          // no TLS, so the password was exposed on the network
 	Context string        // see Entry
 	Client  func() string // see Entry; called only if it is needed
 }
@@ -62,17 +62,17 @@ const (
 	linesPerSecond = 10
 	countedUsers   = 100
 	otherUsers     = "other"
-	// unknownUser stands for a name that no user has. It is not shown: often it is a password
-	// that came to the wrong place, as in redis://password@host.
+	// unknownUser replaces a name that matches no user. Such a name is never shown, because it is often a misplaced
+	// password, as in redis://password@host.
 	unknownUser = "(unknown)"
 
 	maxEntries   = 128
-	maxShown     = 64 // bytes of what clients have sent
-	groupEntries = 10 // so far back an entry like the new one is looked for
+	maxShown     = 64 // maximum length of a client-supplied name in an entry
+	groupEntries = 10 // number of recent entries searched for a duplicate
 	groupTime    = time.Minute
 )
 
-// NewAudit returns an account that is empty.
+// NewAudit returns an empty Audit that writes to logger.
 func NewAudit(logger *slog.Logger) *Audit {
 	return &Audit{
 		logger: logger.With("audit", true), lines: rate.NewLimiter(linesPerSecond, linesPerSecond), guesses: guesses{seed: maphash.MakeSeed()},
@@ -80,7 +80,7 @@ func NewAudit(logger *slog.Logger) *Audit {
 	}
 }
 
-// LoggedIn notes a login.
+// LoggedIn records a successful login.
 func (a *Audit) LoggedIn(u *User, from From) {
 	a.countLogin(u.name, "ok", from)
 	if a.Logins {
@@ -88,8 +88,8 @@ func (a *Audit) LoggedIn(u *User, from From) {
 	}
 }
 
-// LoginFailed notes that somebody gave a wrong name or password, or one of a user who is off. It
-// returns how long the answer should be held back, without holding up anybody else.
+// LoginFailed records a login with a wrong name or password, or as a disabled user. It returns how long the caller
+// should delay the reply, which it must do without blocking other clients.
 func (a *Audit) LoginFailed(users *Users, name string, from From) time.Duration {
 	known := unknownUser
 	if users.User(name) != nil {
@@ -101,25 +101,25 @@ func (a *Audit) LoginFailed(users *Users, name string, from From) time.Duration 
 	return a.guesses.failed(from.Address, name, time.Now())
 }
 
-// Denied notes that a user asked for what he may not do.
+// Denied records a request that the user has no permission for.
 func (a *Audit) Denied(d *Denied, from From) {
 	a.note(d, from)
 	a.warn("a command was refused", "user", d.User, "reason", d.Reason, "command", d.Command, "address", from.Address)
 }
 
-// NoLogin counts what was refused because its client has not logged in.
+// NoLogin counts a request that was rejected because the client had not logged in.
 func (a *Audit) NoLogin() {
 	a.mu.Lock()
 	a.denied["login"]++
 	a.mu.Unlock()
 }
 
-// Changed notes a change of users that is in force. Rules are shown without passwords.
+// Changed logs an applied change of the user list. Rules in attributes must be redacted.
 func (a *Audit) Changed(message, by string, revision uint64, attributes ...any) {
 	a.logger.Info(message, append([]any{"by", by, "revision", revision}, attributes...)...)
 }
 
-// warn writes a line, unless there were too many of late: the next one says how many are missing.
+// warn logs a rate-limited warning. The next line that is logged reports how many were suppressed.
 func (a *Audit) warn(message string, attributes ...any) {
 	a.mu.Lock()
 	if !a.lines.Allow() {
@@ -152,7 +152,7 @@ func (a *Audit) countLogin(user, result string, from From) {
 	}
 }
 
-// note counts a refusal and adds it to the entries, or to one of the last ones if it is like it.
+// note counts a denial and adds it to ACL LOG, merging it with a recent identical entry if there is one.
 func (a *Audit) note(d *Denied, from From) {
 	e := Entry{Count: 1, Reason: d.Reason, Context: from.Context, Object: d.Command, User: d.User, Created: time.Now()}
 	if d.Reason == ReasonKey && !d.AllKeys {
@@ -197,26 +197,26 @@ func (a *Audit) Entries() []Entry {
 	return slices.Clone(a.entries)
 }
 
-// Reset forgets the entries.
+// Reset clears the entries of ACL LOG.
 func (a *Audit) Reset() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.entries = nil
 }
 
-// BareLogins returns how many logins there were without TLS.
+// BareLogins returns the number of logins without TLS.
 func (a *Audit) BareLogins() uint64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.bare
 }
 
-// Counts returns how many logins there were, and how many refusals by reason.
+// Counts returns the login counts and the denial counts by reason.
 func (a *Audit) Counts() (logins map[Login]uint64, denied map[Reason]uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return maps.Clone(a.logins), maps.Clone(a.denied)
 }
 
-// RulesShown is what a log may have of rules.
+// RulesShown formats rules for logging, with passwords redacted.
 func RulesShown(rules []string) string { return strings.Join(Shown(rules), " ") }

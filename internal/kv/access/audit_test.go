@@ -55,7 +55,7 @@ func TestRefusalsAreSummedUp(t *testing.T) {
 	require.Equal(t, []string{"199key1992", "195key1952", "198key1981", "197key1971"}, objects(entries[:4]))
 	require.Equal(t, "72key721", objects(entries[127:])[0])
 
-	for i := range 300 { // names are labels of metrics, which have to be few
+	for i := range 300 { // user names are metric labels, so their number is bounded
 		a.LoggedIn(newUser(fmt.Sprint("user", i)), From{Bare: i < 7})
 	}
 	require.EqualValues(t, 7, a.BareLogins())

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// BenchmarkCheck is what a command costs whose user has patterns.
+// BenchmarkCheck measures the permission check for a user with key patterns.
 func BenchmarkCheck(b *testing.B) {
 	u := with(b, Open(), "app on >a ~cart:* ~key:* +@read +@write +@connection -@dangerous").User("app")
 	for _, args := range [][][]byte{{[]byte("GET"), []byte("key:000000000012")}, {[]byte("SET"), []byte("key:000000000012"), []byte("v")}} {

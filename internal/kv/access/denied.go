@@ -1,6 +1,6 @@
 package access
 
-// Reason is what a refusal is about, in the words of ACL LOG.
+// Reason is the cause of a denial, as shown by ACL LOG.
 type Reason string
 
 // The reasons.
@@ -11,17 +11,17 @@ const (
 	ReasonAuth    Reason = "auth" // a login failed
 )
 
-// Denied is why a user may not do something.
+// Denied describes why a request was denied.
 type Denied struct {
 	User    string
 	Reason  Reason
-	Command string // its full name
+	Command string // the command's full name
 	Key     string // for ReasonKey
 	Channel string // for ReasonChannel
-	AllKeys bool   // for ReasonKey: it is about all, and not about one
+	AllKeys bool   // for ReasonKey: the command needs access to all keys
 }
 
-// Error implements error: it is what the client is told, and names no key.
+// Error returns the message for the client, which does not name the key.
 func (d *Denied) Error() string {
 	if d.AllKeys {
 		return "NOPERM No permissions to access all keys, which '" + d.Command + "' changes"
@@ -35,7 +35,7 @@ func (d *Denied) Error() string {
 	return "NOPERM " + d.Detail()
 }
 
-// Detail says more to who may know about the users: it is the answer of ACL DRYRUN.
+// Detail returns the fuller message of ACL DRYRUN, for clients that may inspect users.
 func (d *Denied) Detail() string {
 	switch {
 	case d.Reason == ReasonCommand:

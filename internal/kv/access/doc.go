@@ -1,14 +1,12 @@
-// Package access says who may use a cluster, and for what.
+// Package access implements authentication and access control lists.
 //
-// Users is the whole list at one revision. It never changes: a change makes the next one
-// (Users.Apply), which nodes exchange as a document (Users.Encode, Decode). So whoever serves a
-// client takes one pointer, and asks it who the client is (Users.Login, Users.Anonymous) and
-// whether he may do what he asks for (User.Check, User.MayRead).
+// Users is an immutable snapshot of the user list at one revision. Users.Apply produces the next revision, and nodes
+// exchange lists as JSON (Users.Encode, Decode). A server loads the current snapshot, uses it to authenticate the
+// client (Users.Login, Users.Anonymous), and then authorizes each request (User.Check, User.MayRead).
 //
-// The rules are those of ACL SETUSER in Redis 7.2. What they mean for a command follows from the
-// table of commands: from its categories, and from what it does with its keys. So a new command
-// needs nothing here.
+// Rules follow ACL SETUSER in Redis 7.2. The permissions that a command needs are derived from its categories and key
+// specs in the command table, so adding a command requires no change here.
 //
-// Passwords are kept as SHA-256, since that is what rules with # hold. No text that this package
-// makes has a password or a hash in it, but for User.Rules and Users.Encode.
+// Passwords are stored as SHA-256 hashes, because that is what # rules contain. Apart from User.Rules, User.Passwords
+// and Users.Encode, no output of this package contains a password or a hash.
 package access

@@ -8,12 +8,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// documentVersion is raised when earlier builds would read the document wrongly. Names of
-// commands and categories that a build does not know are no reason: it keeps them, and they have
-// no effect there, since it cannot execute such a command.
+// documentVersion must be raised when older versions would misinterpret the document. New command or category names do
+// not require that: an older version preserves them, and they have no effect there because it cannot execute those
+// commands.
 const documentVersion = 1
 
-// maxDocument bounds the document, which every node keeps and each change sends to all.
+// maxDocument limits the size of the encoded user list, which every node stores and every change broadcasts.
 const maxDocument = 1 << 20
 
 type document struct {
@@ -27,11 +27,10 @@ type documentUser struct {
 	Name  string   `json:"name"`
 	Owner string   `json:"owner,omitempty"`
 	Since uint64   `json:"since,omitempty"` // see User
-	Rules []string `json:"rules"`           // with hashes
+	Rules []string `json:"rules"`           // includes password hashes
 }
 
-// Encode returns the document: JSON that Decode reads, always the same for the same users. It has
-// the hashes of passwords, so it is a secret.
+// Encode returns the user list as deterministic JSON for Decode. It contains password hashes and must be kept secret.
 func (u *Users) Encode() []byte {
 	d := document{Version: documentVersion, Revision: u.revision, Mode: u.mode}
 	for _, user := range u.All() {
@@ -39,19 +38,19 @@ func (u *Users) Encode() []byte {
 	}
 	b, err := json.Marshal(d)
 	if err != nil {
-		panic(err) // strings and numbers
+		panic(err) // cannot happen with only strings and numbers
 	}
 	return b
 }
 
-// Decode reads a document of this or an earlier build.
+// Decode decodes a user list written by this or an earlier version.
 func Decode(b []byte) (*Users, error) {
 	if len(b) > maxDocument {
 		return nil, fmt.Errorf("the user list has %d bytes, the limit is %d", len(b), maxDocument)
 	}
 	var d document
 	if json.Unmarshal(b, &d) != nil {
-		return nil, errors.New("the user list is corrupt: it is not JSON in the expected format") // the cause would quote it
+		return nil, errors.New("the user list is corrupt: it is not JSON in the expected format") // the cause could quote secrets
 	}
 	if d.Version != documentVersion {
 		return nil, fmt.Errorf("the user list has format version %d, but this binary supports version %d", d.Version, documentVersion)

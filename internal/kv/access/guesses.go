@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// How failed logins are slowed down: the first ones of a minute are answered at once, each further
-// one waits twice as long as the one before, up to longestWait.
+// Failed logins are throttled with exponential backoff. The first freeFailures are answered immediately, and each
+// further one is delayed twice as long as the last, up to maxDelay. The count resets after failureWindow without a
+// failure.
 const (
 	freeGuesses = 5
 	firstWait   = 100 * time.Millisecond
@@ -16,20 +17,20 @@ const (
 	forgetAfter = time.Minute
 )
 
-// guesses counts failed logins by address and by user name, in a table that does not grow whoever
-// comes. Two that share a place are slowed down together, which hurts nobody: only failures wait,
-// so a right password is always answered at once.
+// guesses counts failed logins by address and by user name in a fixed-size hash table. Clients that collide are
+// throttled together. That is harmless, because only failures are delayed and a correct password is always accepted
+// immediately.
 type guesses struct {
 	seed maphash.Seed
 
 	mu     sync.Mutex
 	places [1 << 12]struct {
 		failures int32
-		last     int64 // when, in Unix seconds
+		last     int64 // time of the last failure, in Unix seconds
 	} // guarded by mu
 }
 
-// failed counts a failed login and returns how long its answer should wait.
+// failed records a failed login and returns how long to delay the reply.
 func (g *guesses) failed(address, name string, now time.Time) time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -49,8 +50,8 @@ func (g *guesses) count(what string, now time.Time) time.Duration {
 	return min(firstWait<<min(p.failures-freeGuesses-1, 10), longestWait)
 }
 
-// network returns what of an address, with or without a port, tells one client from others: of
-// IPv6 the first 64 bits, since a machine may have all of the rest.
+// network returns the part of an address, with or without a port, that identifies a client. For IPv6 that is the first
+// 64 bits, because one machine may own the whole subnet.
 func network(address string) string {
 	ip, err := netip.ParseAddr(address)
 	if with, wrong := netip.ParseAddrPort(address); wrong == nil {
@@ -60,7 +61,7 @@ func network(address string) string {
 		return address
 	}
 	if ip = ip.Unmap(); ip.Is6() {
-		prefix, _ := ip.Prefix(64) // it has 128 bits
+		prefix, _ := ip.Prefix(64) // cannot fail for an IPv6 address
 		return prefix.String()
 	}
 	return ip.String()

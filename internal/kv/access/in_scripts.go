@@ -8,8 +8,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// InScripts returns what the user may do in scripts: his name, and a line for each selector with its rules. Commands are
-// named one by one, so that nothing depends on what a build takes for a category. It is nil for who may do everything.
+// InScripts encodes the user's permissions for use in scripts: the user name, followed by one line of rules per
+// selector. Commands are listed individually, so that the result does not depend on a version's category assignments.
+// It returns nil for an unrestricted user.
 func (u *User) InScripts() []byte {
 	if u.unrestricted {
 		return nil
@@ -22,7 +23,7 @@ func (u *User) InScripts() []byte {
 	return []byte(strings.Join(lines, "\n"))
 }
 
-// inScripts names the commands that are allowed, or all and those that are not, whichever are fewer.
+// inScripts returns rules that list either the allowed commands, or +@all and the denied ones, whichever is shorter.
 func (s *selector) inScripts() []string {
 	var allowed, denied []string
 	for id := range catalog.Commands.Specs() {

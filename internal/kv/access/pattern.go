@@ -7,7 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// rights are what may be done with a key.
+// rights is a set of permissions on a key.
 type rights uint8
 
 const (
@@ -15,7 +15,7 @@ const (
 	writes
 )
 
-// needs returns the rights that a command needs for a key.
+// needs returns the permissions required for a key with the given flags.
 func needs(f command.KeyFlags) (r rights) {
 	read, write := f.Needs()
 	if read {
@@ -27,20 +27,20 @@ func needs(f command.KeyFlags) (r rights) {
 	return r
 }
 
-// pattern is a pattern of key names with the rights to those keys.
+// pattern is a key pattern with the permissions it grants.
 type pattern struct {
 	text   string
 	rights rights
 	kind   patternKind
-	fixed  []byte // what matches literally: the whole, or how it begins
+	fixed  []byte // the exact name or the prefix to match
 }
 
 type patternKind uint8
 
-// Nearly all patterns are of the first two kinds, which cost next to nothing.
+// Nearly all patterns are of the first two kinds, which are cheap to match.
 const (
 	wholeName patternKind = iota
-	beginning             // and anything after it
+	beginning             // a literal followed by *
 	glob
 )
 
@@ -68,8 +68,8 @@ func (p pattern) rule() string {
 	return "~" + p.text
 }
 
-// maxSteps bounds the work for one key and one pattern, to some 0.3 ms. It is enough for any name
-// of up to 64 KiB with a pattern that has one star inside. Beyond it the key does not match.
+// maxSteps limits the work of matching one key against one pattern to about 0.3 ms. That is enough for any name of up
+// to 64 KiB and a pattern with one inner star. If the limit is exceeded, the key does not match.
 const maxSteps = 1 << 17
 
 func (p *pattern) matches(key []byte) bool {

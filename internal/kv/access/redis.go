@@ -5,9 +5,8 @@ import (
 	"strings"
 )
 
-// redisCommands are the commands of Redis 8.8 and Valkey 9.1 that ringkv lacks, with their subcommands, and
-// the subcommands that its own ones lack. Rules may name them, so that those written for Redis go in
-// as they are; here they change nothing until there is such a command.
+// redisCommands lists the commands and subcommands of Redis 8.8 and Valkey 9.1 that ringkv lacks. Rules may name them,
+// so that ACLs written for Redis are accepted unchanged. Such rules have no effect until ringkv implements the command.
 var redisCommands = func() map[string][]string {
 	names := map[string][]string{}
 	for _, word := range strings.Fields(redisNames) {
@@ -20,7 +19,7 @@ var redisCommands = func() map[string][]string {
 	return names
 }()
 
-// redisCategories are the categories that only such commands are in.
+// redisCategories lists further categories that are accepted for the same reason.
 var redisCategories = []string{
 	"@geo", "@hyperloglog", "@stream", "@array", "@json", "@search", "@timeseries", "@bloom", "@cuckoo", "@cms", "@topk", "@tdigest",
 }

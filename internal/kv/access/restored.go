@@ -2,11 +2,11 @@ package access
 
 import "github.com/ringkv/ringkv/internal/kv/cluster"
 
-// Restored returns the users of a backup as they are in a cluster that begins with it. Nobody
-// declares them any more: whoever declares one of them there takes him over.
+// Restored returns the users for a cluster that is restored from a backup with the users u. Owners are cleared, so the
+// first resource that declares a user in the new cluster adopts it.
 //
-// ownPassword is for a cluster that gets a password of its own before anything else. There the user
-// default cannot log in until it has come, and who needed no password is not there.
+// ownPassword is set if the new cluster will be given its own password first. The default user then cannot log in until
+// that happens, and other users without a password are dropped.
 func (u *Users) Restored(ownPassword bool) *Users {
 	next := &Users{revision: u.revision, mode: u.mode, byName: make(map[string]*User, len(u.byName))}
 	for name, user := range u.byName {

@@ -27,7 +27,7 @@ func TestUsersOfABackupBelongToNobody(t *testing.T) {
 	require.NoError(t, err, "another cluster declares him")
 	require.True(t, login(taken, "default", "new"))
 
-	// Also if the old cluster let everybody in.
+	// A cluster with its own password requires a login even if the old one did not.
 	open, err := old.Apply(cluster.ChangeUsers{Mode: cluster.AccessOptional})
 	require.NoError(t, err)
 	closed := open.Restored(true)

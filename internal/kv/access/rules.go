@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// RuleError says which rule is wrong, and why. A password in it is hidden.
+// RuleError describes an invalid rule. Passwords in Rule are redacted.
 type RuleError struct{ Rule, Problem string }
 
 // Error implements error.
@@ -21,10 +21,10 @@ func (e *RuleError) Error() string {
 	return "Error in ACL SETUSER modifier '" + e.Rule + "': " + e.Problem
 }
 
-// Unwrap makes it an error of who asked for the change.
+// Unwrap returns cluster.ErrInvalid.
 func (e *RuleError) Unwrap() error { return cluster.ErrInvalid }
 
-// What may be wrong with a rule.
+// The values of RuleError.Problem.
 const (
 	problemSyntax    = "Syntax error"
 	problemUnknown   = "Unknown command or category name in ACL"
@@ -38,7 +38,7 @@ const (
 	problemText      = "a rule must be valid UTF-8; use ? in a pattern to match any byte"
 )
 
-// Shown returns rules as they may be shown and logged: without passwords and their hashes.
+// Shown returns a copy of rules with passwords and their hashes redacted, for display and logging.
 func Shown(rules []string) []string {
 	out := slices.Clone(rules)
 	for i, r := range out {
@@ -51,9 +51,8 @@ func Shown(rules []string) []string {
 
 func isPassword(rule string) bool { return rule != "" && strings.IndexByte("><#!", rule[0]) >= 0 }
 
-// Rights splits a text of rules that grant rights, such as "~cart:* +@read (%R~price:* +get)". It
-// refuses what is about passwords, being on or off, and beginning anew, for those who have other
-// places for that. Errors wrap cluster.ErrInvalid.
+// Rights splits and validates a list of permission rules, such as "~cart:* +@read (%R~price:* +get)". It rejects
+// password rules, on, off and reset, for callers that configure those separately. Errors wrap cluster.ErrInvalid.
 func Rights(text string) ([]string, error) {
 	rules := strings.Fields(text)
 	for _, r := range rules {
@@ -65,8 +64,8 @@ func Rights(text string) ([]string, error) {
 	return rules, newUser("").change(rules, false)
 }
 
-// change applies rules in order. Names that nobody knows are kept if they come from a document:
-// a later build may have written it. After an error the user is of no use.
+// change applies rules in order. If fromDocument is set, unknown command names are preserved, because a newer version
+// may have written them. After an error the user must be discarded.
 func (u *User) change(rules []string, fromDocument bool) error {
 	rules, err := joinParentheses(rules)
 	if err != nil {
@@ -97,7 +96,7 @@ func (u *User) change(rules []string, fromDocument bool) error {
 	return nil
 }
 
-// joinParentheses makes one rule of each selector, which may have come as several arguments.
+// joinParentheses joins each selector that spans several arguments into one rule.
 func joinParentheses(rules []string) ([]string, error) {
 	var out []string
 	for i := 0; i < len(rules); i++ {
@@ -115,7 +114,7 @@ func joinParentheses(rules []string) ([]string, error) {
 	return out, nil
 }
 
-// apply applies one rule, and returns what is wrong with it, or "".
+// apply applies one rule. It returns a description of the problem if the rule is invalid, or "".
 func (u *User) apply(rule string, fromDocument bool) string {
 	switch strings.ToLower(rule) {
 	case "on":
@@ -180,7 +179,8 @@ func (u *User) applyPassword(kind byte, password string) string {
 	return ""
 }
 
-// apply applies one rule about commands, keys or channels, and returns what is wrong with it, or "".
+// apply applies one command, key or channel rule. It returns a description of the problem if the rule is invalid, or
+// "".
 func (s *selector) apply(rule string, fromDocument bool) string {
 	switch strings.ToLower(rule) {
 	case "~*", "allkeys":
@@ -260,8 +260,8 @@ func (s *selector) applyChannels(text string) string {
 	return ""
 }
 
-// applyCommand notes a rule about a command, subcommand or category. What was said of the same
-// one before, or of a part of it, counts no longer.
+// applyCommand adds a rule for a command, subcommand or category. It supersedes earlier rules for the same name or its
+// subcommands.
 func (s *selector) applyCommand(sign byte, name string, fromDocument bool) string {
 	if problem := commandProblem(sign, name); problem != "" && (!fromDocument || problem != problemUnknown || !isWord(name) || name == "") {
 		return problem
@@ -271,7 +271,7 @@ func (s *selector) applyCommand(sign byte, name string, fromDocument bool) strin
 	return ""
 }
 
-// commandProblem says what is wrong with the name of a command or category, or "".
+// commandProblem returns the reason why a command or category name is invalid in a rule, or "".
 func commandProblem(sign byte, name string) string {
 	if strings.HasPrefix(name, "@") {
 		if command.IsCategory(name) || slices.Contains(redisCategories, name) {
@@ -297,13 +297,13 @@ func commandProblem(sign byte, name string) string {
 	case spec != nil && spec.Subcommand([]byte(sub)) != nil || slices.Contains(redisCommands[container], sub):
 		return ""
 	case spec != nil && len(spec.Subcommands) > 0 && container != "debug" || len(redisCommands[container]) > 0 || sign == '-':
-		return problemUnknown // what is no container may be allowed with one first argument
+		return problemUnknown // only a command without subcommands can be allowed by first argument
 	}
 	return ""
 }
 
-// isWord tells whether a text has neither blanks nor control characters. So rules can be written
-// in a line and read again.
+// isWord reports whether text is free of whitespace and control characters, so that rules can be joined into a line and
+// split again.
 func isWord(text string) bool {
 	return utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) })
 }

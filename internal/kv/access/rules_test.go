@@ -14,7 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// rulesOf returns what ACL LIST shows after rules, or the error.
+// rulesOf applies rules to a new user and returns the ACL LIST output or the error.
 func rulesOf(rules ...string) string {
 	u := newUser("u")
 	if err := u.change(rules, false); err != nil {
@@ -23,7 +23,7 @@ func rulesOf(rules ...string) string {
 	return strings.Join(u.Rules(), " ")
 }
 
-// What Redis 7.2.11 says to the same rules, but for errors in our own words.
+// The expected values are those of Redis 7.2.11, except for the wording of some errors.
 func TestRulesMeanWhatTheyMeanInRedis(t *testing.T) {
 	const none = "off sanitize-payload resetchannels -@all"
 	for rules, want := range map[string]string{
@@ -105,8 +105,7 @@ func TestRightsHaveNoPasswords(t *testing.T) {
 	}
 }
 
-// FuzzRulesMakeTheSameUserAgain: what ACL LIST shows of a user makes him again, also from a
-// document.
+// FuzzRulesMakeTheSameUserAgain checks that applying a user's ACL LIST output to a new user yields an equal user.
 func FuzzRulesMakeTheSameUserAgain(f *testing.F) {
 	for _, seed := range []string{
 		"on >p ~a* %R~b +@read -get (+set %W~c &x)", "nopass allkeys allcommands -config|set +select|0", "( ~(a) +get|x )", "skip-sanitize-payload &* +@all -@all", "%rW~~ -@all|x",
@@ -124,7 +123,7 @@ func FuzzRulesMakeTheSameUserAgain(f *testing.F) {
 	})
 }
 
-// Patterns that are compared in a quicker way match what the general one does.
+// The fast paths for exact and prefix patterns must agree with the general glob matcher.
 func TestPatternsMatchAsInRedis(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
@@ -156,7 +155,7 @@ func TestMatchingAKeyTakesABoundedNumberOfSteps(t *testing.T) {
 	require.True(t, p.matches(append(key, ":user:1"...)), "an ordinary pattern finds its place in a long name")
 }
 
-// Access follows from the table, so an entry must say what it is about.
+// Permissions are derived from the command table, so every spec must declare its categories and key usage.
 func TestEveryCommandSaysWhatItNeeds(t *testing.T) {
 	for id := range catalog.Commands.Specs() {
 		s := catalog.Commands.ByID(id)
@@ -176,7 +175,7 @@ func TestEveryCommandSaysWhatItNeeds(t *testing.T) {
 			require.NotZero(t, k.Flags&(command.KeyRO|command.KeyRW|command.KeyOW|command.KeyRM), "%s says of a key what it does with it", s.FullName)
 			may |= needs(k.Flags)
 		}
-		if s.HasKeys() && s.FullName != "xreadgroup" { // who may read a stream may do so as a consumer, as in Redis
+		if s.HasKeys() && s.FullName != "xreadgroup" { // as in Redis, read permission suffices for XREADGROUP
 			require.Equal(t, s.IsWrite(), may&writes != 0, "%s changes keys, or does not", s.FullName)
 		}
 	}

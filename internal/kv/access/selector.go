@@ -8,18 +8,19 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// selector allows commands on keys. What it allows must come together in one selector.
+// selector is a set of command, key and channel permissions. A request must be allowed entirely by one selector.
 type selector struct {
-	patterns    []pattern // of keys; none beside allKeys
+	patterns    []pattern // key patterns; empty if allKeys is set
 	allKeys     bool
-	channels    []string // patterns; none beside allChannels
+	channels    []string // channel patterns; empty if allChannels is set
 	allChannels bool
-	// commands are what +@all or -@all was followed by, such as "+get", "-config|set", "+@read".
-	// Each name is there once, the last word about it.
+	// commands holds the rules that follow +@all or -@all, such as "+get", "-config|set" and "+@read". Only the last
+	// rule for each name is kept.
 	commands    []string
 	allCommands bool
 
-	// What follows from the commands: bits by spec ID, and what +select|0 allows.
+	// These fields are derived from commands. allowed is a bit set indexed by spec ID, and firstArgs holds the
+	// arguments allowed by rules such as +select|0.
 	allowed   []uint64
 	firstArgs map[int][]string
 }
@@ -29,7 +30,7 @@ func (s selector) clone() selector {
 	return s
 }
 
-// rules returns the rules that make the same selector of a new one.
+// rules returns the rules that recreate the selector.
 func (s *selector) rules() []string {
 	channels := s.channelRules()
 	if !s.allChannels {
@@ -67,8 +68,8 @@ func (s *selector) commandRules() []string {
 	return append([]string{"-@all"}, s.commands...)
 }
 
-// check returns why a command is not allowed, and for ReasonKey at which argument; 0: it is about
-// all keys. The reason is empty if it is allowed.
+// check returns the reason why a command is denied, or "" if it is allowed. For ReasonKey it also returns the index of
+// the offending argument, or 0 if the command needs all keys.
 func (s *selector) check(spec *command.Spec, args [][]byte) (Reason, int) {
 	if !s.mayRun(spec, args) {
 		return ReasonCommand, 0
@@ -104,8 +105,8 @@ func (s *selector) checkChannels(spec *command.Spec, args [][]byte) (Reason, int
 	return "", 0
 }
 
-// mayHear tells whether the selector gives a right to a channel, or to a pattern of channels: that has
-// to be one of its own.
+// mayHear reports whether the selector allows a channel or a channel pattern. A pattern must equal one of the
+// selector's own.
 func (s *selector) mayHear(channel []byte, isPattern bool) bool {
 	return s.allChannels || slices.ContainsFunc(s.channels, func(allowed string) bool {
 		if isPattern {
@@ -135,12 +136,12 @@ func (s *selector) mayUse(key []byte, need rights) bool {
 	return false
 }
 
-// mayAll tells whether the selector gives a right to every key there may be.
+// mayAll reports whether the selector grants the permission on every possible key.
 func (s *selector) mayAll(need rights) bool {
 	return s.allKeys || slices.ContainsFunc(s.patterns, func(p pattern) bool { return p.rights&need != 0 && p.text == "*" })
 }
 
-// allowsAll tells whether the selector allows everything.
+// allowsAll reports whether the selector allows all commands, keys and channels.
 func (s *selector) allowsAll() bool {
 	for id := range catalog.Commands.Specs() {
 		if !s.has(id) {
@@ -164,7 +165,7 @@ func (s *selector) let(spec *command.Spec, may bool) {
 	}
 }
 
-// inCategory are the commands of each category.
+// inCategory maps each category to its commands.
 var inCategory = func() map[string][]*command.Spec {
 	of := map[string][]*command.Spec{}
 	for id := range catalog.Commands.Specs() {
@@ -176,14 +177,14 @@ var inCategory = func() map[string][]*command.Spec {
 	return of
 }()
 
-// loneKey is where the key of a command is that always has one, and the most that it may need.
+// loneKey holds the key position of a command that always has exactly one key, and the most permissions it may need.
 type loneKey struct {
-	at   int // 0: it is not such a command
+	at   int // 0 for any other command
 	need rights
 }
 
-// loneKeys are those of all commands, by spec ID, so that the ones that are used most are allowed
-// at a glance. Where that does not allow one, selector.check decides.
+// loneKeys is indexed by spec ID and provides a fast path for the most common commands. If the fast path does not allow
+// a command, selector.check decides.
 var loneKeys = func() []loneKey {
 	of := make([]loneKey, catalog.Commands.Specs())
 	for id := range of {
@@ -198,8 +199,7 @@ var loneKeys = func() []loneKey {
 	return of
 }()
 
-// resolve works out what the rules for commands mean for the table of this build. Names that it
-// does not have mean nothing.
+// resolve evaluates the command rules against this version's command table. Unknown names are ignored.
 func (s *selector) resolve() {
 	s.allowed, s.firstArgs = make([]uint64, catalog.Commands.Specs()/64+1), nil
 	if s.allCommands {

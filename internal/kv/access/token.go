@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// NewToken returns a new password for a user that tells whose it is, for clients that have a place
-// for one text only. It has 130 random bits.
+// NewToken returns a new password that includes the user name, for clients that can send only one credential string. It
+// has 130 random bits.
 func NewToken(name string) string { return name + "." + rand.Text() }
 
-// LoginToken returns the user to whom a token of NewToken belongs if it is one of his passwords.
+// LoginToken returns the user named in a token from NewToken, if the token is one of that user's passwords.
 func (u *Users) LoginToken(token string) (*User, bool) {
 	name := token[:max(strings.LastIndexByte(token, '.'), 0)]
 	return u.Login(name, token)

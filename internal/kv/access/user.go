@@ -9,8 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// Limits of what one user may have. An ordinary one has a password, two while it is replaced, and
-// a few rules.
+// Limits on the user list. A typical user has one password, or two during rotation, and a few rules.
 const (
 	maxUsers     = 1000
 	maxPasswords = 16
@@ -21,49 +20,48 @@ const (
 // hash is the SHA-256 of a password.
 type hash [32]byte
 
-// Proof is what somebody has logged in with, for IsOld.
+// Proof identifies the password that a client logged in with; see User.IsOutdated.
 type Proof struct{ hash }
 
-// ProofOf returns the proof of a password.
+// ProofOf returns the Credential for a password.
 func ProofOf(password string) Proof { return Proof{sha256.Sum256([]byte(password))} }
 
-// User is one user, at one revision of the users. He is immutable.
+// User is an immutable snapshot of one user.
 type User struct {
 	name       string
-	owner      string // who declares him; empty: nobody
+	owner      string // the resource that manages the user, if any
 	enabled    bool
-	noPassword bool // any password is right
+	noPassword bool // any password is accepted
 	unchecked  bool // skip-sanitize-payload, which has no effect here: RESTORE always checks
 	passwords  []hash
-	// selectors each allow something by itself. The first one is what the user's own rules are
-	// about, the others were given in parentheses.
+	// selectors each grant permissions independently. The first holds the user's root rules, and the others were given
+	// in parentheses.
 	selectors []selector
-	// since is the revision at which he could last begin to log in as he can now: see
-	// Users.Current.
+	// since is the revision at which the user's earlier logins were last invalidated; see Users.Current.
 	since uint64
 
 	unrestricted bool
 }
 
-// newUser returns a user as ACL SETUSER begins with one: off, without any right.
+// newUser returns a user in the initial state of ACL SETUSER: disabled and without permissions.
 func newUser(name string) *User { return &User{name: name, selectors: []selector{{}}} }
 
 // Name returns the user's name.
 func (u *User) Name() string { return u.name }
 
-// Owner returns who declares the user, such as "KVUser shop/checkout", or "".
+// Owner returns the resource that manages the user, such as "KVUser shop/checkout", or "".
 func (u *User) Owner() string { return u.owner }
 
-// Enabled tells whether the user may log in.
+// Enabled reports whether the user may log in.
 func (u *User) Enabled() bool { return u.enabled }
 
-// NeedsPassword tells whether only a right password lets somebody be this user.
+// NeedsPassword reports whether logging in as the user requires a correct password.
 func (u *User) NeedsPassword() bool { return !u.noPassword }
 
-// Unrestricted tells whether the user may do everything with all keys.
+// Unrestricted reports whether the user may run all commands on all keys and channels.
 func (u *User) Unrestricted() bool { return u.unrestricted }
 
-// admitsAll tells whether everybody may be this user.
+// admitsAll reports whether any client may log in as the user.
 func (u *User) admitsAll() bool { return u.enabled && u.noPassword }
 
 func (u *User) clone() *User {
@@ -78,7 +76,7 @@ func (u *User) clone() *User {
 
 func (u *User) equal(o *User) bool { return u.owner == o.owner && slices.Equal(u.Rules(), o.Rules()) }
 
-// nameProblem says what is wrong with the name of a new user, or "".
+// nameProblem returns the reason why name is invalid for a new user, or "".
 func nameProblem(name string) string {
 	switch {
 	case name == "" || len(name) > maxName:
@@ -89,8 +87,7 @@ func nameProblem(name string) string {
 	return ""
 }
 
-// Rules returns the rules that make the same user of a new one, as ACL LIST shows them: with the
-// hashes of his passwords.
+// Rules returns the rules that recreate the user, as ACL LIST shows them. They include password hashes.
 func (u *User) Rules() []string { return u.rules(true) }
 
 func (u *User) rules(hashes bool) []string {
@@ -127,8 +124,8 @@ func (u *User) Passwords() []string {
 	return out
 }
 
-// IsOld tells whether the user has got a newer password since than the one of a login: the newest
-// is the last one.
+// IsOld reports whether the user has a newer password than the one identified by p. The newest password is the last
+// one.
 func (u *User) IsOld(p Proof) bool {
 	return len(u.passwords) > 0 && u.passwords[len(u.passwords)-1] != p.hash
 }
@@ -151,7 +148,7 @@ func (u *User) Flags() []string {
 // Selector is what one selector allows, as ACL GETUSER shows it.
 type Selector struct{ Commands, Keys, Channels string }
 
-// Selectors returns what the user may do: by his own rules, then by each pair of parentheses.
+// Selectors returns the user's root permissions followed by those of each parenthesized selector.
 func (u *User) Selectors() []Selector {
 	out := make([]Selector, len(u.selectors))
 	for i := range u.selectors {
@@ -163,8 +160,7 @@ func (u *User) Selectors() []Selector {
 	return out
 }
 
-// Check returns nil if the user may execute a command, whose arity has been checked. Else the
-// error is a *Denied.
+// Check returns nil if the user may execute a command, and a *Denied otherwise. The arity must have been checked.
 func (u *User) Check(spec *command.Spec, args [][]byte) error {
 	if u.unrestricted && spec.Flags&command.Internal == 0 {
 		return nil
@@ -182,8 +178,8 @@ func (u *User) Check(spec *command.Spec, args [][]byte) error {
 	return nil
 }
 
-// Why says why a command is not allowed; nil: it is. Of several reasons it is the one of the
-// selector that came furthest, as in Redis.
+// Why returns the reason why a command is denied, or nil if it is allowed. As in Redis, it reports the reason from the
+// selector whose check got furthest.
 func (u *User) Why(spec *command.Spec, args [][]byte) *Denied {
 	if spec.Flags&command.NoAuth != 0 {
 		return nil
@@ -212,17 +208,17 @@ func (u *User) Why(spec *command.Spec, args [][]byte) *Denied {
 	return d
 }
 
-// MayRead tells whether the user may know that there is a key of that name.
+// MayRead reports whether the user has read permission on key, and so may learn that it exists.
 func (u *User) MayRead(key []byte) bool {
 	return u.unrestricted || slices.ContainsFunc(u.selectors, func(s selector) bool { return s.mayUse(key, reads) })
 }
 
-// MayHear tells whether the user may get the messages of a channel, or of all that match a pattern.
+// MayHear reports whether the user may receive the messages of a channel or channel pattern.
 func (u *User) MayHear(channel []byte, isPattern bool) bool {
 	return u.unrestricted || slices.ContainsFunc(u.selectors, func(s selector) bool { return s.mayHear(channel, isPattern) })
 }
 
-// MayReadAll tells whether the user may read every key there may be with a command that takes none.
+// MayReadAll reports whether the user may read every possible key through a command that has no key arguments.
 func (u *User) MayReadAll(spec *command.Spec) bool {
 	return u.unrestricted || slices.ContainsFunc(u.selectors, func(s selector) bool { return s.has(spec.ID) && s.mayAll(reads) })
 }

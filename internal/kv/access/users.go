@@ -12,38 +12,36 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// DefaultName is the user that clients are who have not logged in, where they need not.
+// DefaultName is the name of the user that unauthenticated clients act as, where they are allowed.
 const DefaultName = "default"
 
-// Users is who may use a cluster, at one revision. It is immutable.
+// Users is an immutable snapshot of a cluster's user list at one revision.
 type Users struct {
 	revision uint64
 	mode     cluster.AccessMode
 	byName   map[string]*User
-	// anonymous is who a client is without a login; nil: nobody.
+	// anonymous is the user for unauthenticated clients, or nil if a login is required.
 	anonymous *User
 }
 
-// Keeper has the users of a cluster: in production it is the node.
+// Keeper provides access to the user list of a cluster. In production it is implemented by the node.
 type Keeper interface {
-	// Users returns what is in force, never nil. It costs one atomic load.
+	// Users returns the applied user list, which is never nil. It costs one atomic load.
 	Users() *Users
-	// ChangeUsers returns when the change is in force on every node that is connected to the
-	// others.
+	// ChangeUsers applies a change and waits until every connected node has applied it.
 	ChangeUsers(ctx context.Context, c cluster.ChangeUsers) (*cluster.UsersStatus, error)
-	// OnUsers has f called after each change, before the change is acknowledged.
+	// OnUsers registers f to be called after each change, before the change is acknowledged.
 	OnUsers(f func(*Users))
 }
 
 var (
-	// everybody is who a client without a login is while the user default needs a password.
+	// everybody is the user for unauthenticated clients if logins are optional but the default user has a password.
 	everybody = newDefault()
 	open      = (&Users{mode: cluster.AccessOpen, byName: map[string]*User{DefaultName: newDefault()}}).settle()
 	closed    = (&Users{mode: cluster.AccessRequired, byName: map[string]*User{DefaultName: newDefault("resetpass")}}).settle()
 )
 
-// newDefault makes the user that every cluster has, who may do everything and needs no password
-// unless the rules say otherwise.
+// newDefault returns the default user, which has all permissions and no password unless rules override that.
 func newDefault(rules ...string) *User {
 	u := newUser(DefaultName)
 	if err := u.change(append([]string{"on", "nopass", "~*", "&*", "+@all"}, rules...), false); err != nil {
@@ -52,18 +50,18 @@ func newDefault(rules ...string) *User {
 	return u
 }
 
-// Open returns the users of a cluster that was never told of any: everybody, with all rights.
-// Its revision is 0.
+// Open returns the user list of a cluster without configured users, in which every client has all permissions. Its
+// revision is 0.
 func Open() *Users { return open }
 
-// Closed returns the users of a cluster that needs logins and was not told of any user yet:
-// nobody gets in. Its revision is 0.
+// Closed returns the user list of a cluster that requires logins but has no configured users yet, so every login fails.
+// Its revision is 0.
 func Closed() *Users { return closed }
 
-// Revision returns by how many changes the users came about.
+// Revision returns the number of changes that produced this user list.
 func (u *Users) Revision() uint64 { return u.revision }
 
-// Mode returns whom the cluster serves.
+// Mode returns the cluster's access mode.
 func (u *Users) Mode() cluster.AccessMode { return u.mode }
 
 // User returns the user of that name, or nil.
@@ -74,10 +72,10 @@ func (u *Users) All() []*User {
 	return slices.SortedFunc(maps.Values(u.byName), func(a, b *User) int { return strings.Compare(a.name, b.name) })
 }
 
-// Anonymous returns who a client is that has not logged in; nil: he has to.
+// Anonymous returns the user for unauthenticated clients, or nil if a login is required.
 func (u *Users) Anonymous() *User { return u.anonymous }
 
-// settle works out what follows from the users.
+// settle computes the anonymous user and returns u.
 func (u *Users) settle() *Users {
 	u.anonymous = everybody
 	if u.mode == cluster.AccessRequired {
@@ -88,12 +86,12 @@ func (u *Users) settle() *Users {
 	return u
 }
 
-// Login returns the user of that name if the password is one of his. It takes equally long
-// whatever is wrong. While a cluster is Open any password is right for the user default, whom
-// everybody is: programs go on that still send the one of before.
+// Login returns the named user if the password is correct. It takes the same time whatever the cause of a failure. In
+// an Open cluster the default user accepts any password, so that clients that still send a former password keep
+// working.
 func (u *Users) Login(name, password string) (*User, bool) {
 	user := u.byName[name]
-	var has [maxPasswords]hash // what is left zero is the hash of nothing that is known
+	var has [maxPasswords]hash // unused slots stay zero, which is not the hash of any known input
 	if user != nil {
 		copy(has[:], user.passwords)
 	}
@@ -112,10 +110,10 @@ func (u *Users) Login(name, password string) (*User, bool) {
 	return nil, false
 }
 
-// Current returns what has become of a user since he logged in under earlier users; nil: his
-// login has ended. It has when he was deleted or switched off, even if there is one of that name
-// again, and when he had no password then and has one now. Who was default without a password is
-// whoever needs no login now.
+// Current returns the current version of a user that logged in under an earlier list, or nil if that login is no longer
+// valid. A login ends when the user is deleted or disabled, even if it is later recreated or enabled, and when a user
+// without a password gets one. A login as the passwordless default user continues as the anonymous user, if there is
+// one.
 func (u *Users) Current(earlier *User) *User {
 	if earlier.name == DefaultName && earlier.admitsAll() && u.anonymous != nil {
 		return u.anonymous
@@ -126,7 +124,7 @@ func (u *Users) Current(earlier *User) *User {
 	return nil
 }
 
-// Status tells what is in force, without passwords and hashes.
+// Status describes the user list without passwords or hashes.
 func (u *Users) Status() *cluster.UsersStatus {
 	s := &cluster.UsersStatus{Revision: u.revision, Mode: u.mode}
 	for _, user := range u.All() {
@@ -138,16 +136,16 @@ func (u *Users) Status() *cluster.UsersStatus {
 	return s
 }
 
-// Apply returns the users after a change, or u itself if it changes nothing. When anything of the
-// change is wrong, nothing of it is done, and the error wraps cluster.ErrInvalid, or
-// cluster.ErrConflict if it is about somebody else's user.
+// Apply returns the user list after a change, or u itself if the change has no effect. An invalid change is rejected as
+// a whole. The error wraps cluster.ErrConflict if the change affects a user with another owner, and cluster.ErrInvalid
+// otherwise.
 //
-// A user with an owner is changed by a SetUser with the same Owner, and deleted by a change whose
-// By is that owner or which has such a SetUser, too.
+// A user with an owner can be modified only by a SetUser with the same Owner. It can be deleted only by a change whose
+// By is that owner or that also contains such a SetUser.
 //
-// Where the change does not say the mode, it follows from the user default as in Redis: an Open
-// cluster needs logins as soon as he has a password or is off, and is Open again when he is told
-// to need none.
+// If the change does not specify a mode, the mode follows the default user, as in Redis: an Open cluster requires
+// logins once that user has a password or is disabled, and becomes Open again when the user is enabled without a
+// password.
 func (u *Users) Apply(c cluster.ChangeUsers) (*Users, error) {
 	next := &Users{revision: u.revision + 1, mode: u.mode, byName: maps.Clone(u.byName)}
 	switch c.Mode {
@@ -222,7 +220,7 @@ func (u *Users) set(s cluster.SetUser) error {
 	return nil
 }
 
-// followDefault sets the mode by what has become of the user default.
+// followDefault updates the mode according to how the default user has changed.
 func (u *Users) followDefault(before *Users) {
 	was, is := before.byName[DefaultName].admitsAll(), u.byName[DefaultName].admitsAll()
 	switch {
@@ -233,7 +231,7 @@ func (u *Users) followDefault(before *Users) {
 	}
 }
 
-// invalid is an error of who asked for a change.
+// invalid is the error for an invalid change.
 type invalid string
 
 func invalidf(format string, args ...any) error { return invalid(fmt.Sprintf(format, args...)) }
@@ -241,10 +239,10 @@ func invalidf(format string, args ...any) error { return invalid(fmt.Sprintf(for
 // Error implements error.
 func (e invalid) Error() string { return string(e) }
 
-// Unwrap makes it a cluster.ErrInvalid.
+// Unwrap returns cluster.ErrInvalid.
 func (e invalid) Unwrap() error { return cluster.ErrInvalid }
 
-// owned is the error for a change of a user whom somebody else declares.
+// owned is the error for a change to a user that has another owner.
 type owned string
 
 func ownedError(u *User) error {
@@ -254,5 +252,5 @@ func ownedError(u *User) error {
 // Error implements error.
 func (e owned) Error() string { return string(e) }
 
-// Unwrap makes it a cluster.ErrConflict.
+// Unwrap returns cluster.ErrConflict.
 func (e owned) Unwrap() error { return cluster.ErrConflict }

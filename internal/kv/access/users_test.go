@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// with returns the users after changes that must be possible. Each is "name rule ...".
+// with applies changes of the form "name rule ..." and fails the test if one is rejected.
 func with(t testing.TB, u *Users, changes ...string) *Users {
 	t.Helper()
 	for _, c := range changes {
@@ -51,8 +51,8 @@ func TestNobodyGetsInWhereLoginsAreNeededAndNoUserIsKnown(t *testing.T) {
 	require.True(t, loggedIn(t, u, "default", "secret").Unrestricted())
 }
 
-// The modes as a cluster goes from open to closed, and what each says to somebody without a login,
-// with a wrong password and with the right one.
+// TestModesSayWhoIsServed moves a cluster through the access modes and checks each with no login, a wrong password and
+// the correct one.
 func TestModesSayWhoIsServed(t *testing.T) {
 	u := Open()
 	for _, step := range []struct {

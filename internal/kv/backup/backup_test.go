@@ -35,7 +35,7 @@ func openFolder(t *testing.T, dir string) bucket.Bucket {
 	return b
 }
 
-// save makes a backup of two partitions that have some keys each.
+// save writes a backup of two partitions with a few keys each.
 func save(t *testing.T, b bucket.Bucket, clusterID, name string, taken time.Time, keys int) *Manifest {
 	m := &Manifest{
 		Format: Format, Name: name, ClusterID: clusterID, Version: "v0.3.0", Attempt: "0011223344556677",
@@ -125,8 +125,7 @@ func TestAPlaceThatFailsEndsTheState(t *testing.T) {
 	require.Equal(t, cluster.BackupBucketNotFound, ProblemOf(err).Reason)
 }
 
-// What is wrong with a backup is told when it is read, when the place is looked at as far as sizes
-// can tell, and noted by Verify.
+// Damage is reported when the backup is read, detected by a listing if it changes a size, and recorded by Verify.
 func TestDamageIsFound(t *testing.T) {
 	change := func(by func(content []byte) []byte) func(t *testing.T, name string) {
 		return func(t *testing.T, name string) {
@@ -282,7 +281,7 @@ func TestNamesOfBackups(t *testing.T) {
 	}
 }
 
-// A shelf asks again only for what has changed.
+// A catalog rereads only the objects that have changed.
 func TestAShelfRemembersManifests(t *testing.T) {
 	s := buckettest.New(t)
 	b := s.Open(t)

@@ -17,36 +17,37 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Frozen is the state of a partition that a node keeps for a cut.
+// PartitionSnapshot describes the snapshot of one partition that a node holds for a snapshot set.
 type Frozen struct {
-	Number uint32 `json:"number"` // of the partition
+	Number uint32 `json:"number"` // partition number
 	Partition
 }
 
-// Member is a node, as who makes a cut asks it. Every cut has a name of its own.
+// Member is the interface through which a Snapshotter drives a node. Snapshot sets are identified by a unique name.
 type Member interface {
-	// Led returns the partitions that the node leads.
+	// LedPartitions returns the partitions that the node leads.
 	Led(ctx context.Context) ([]uint32, error)
-	// HoldCut stops all writes to the partitions that the node leads, and freezes their states
-	// when what was under way is done. Writes go on with GoOn, or by themselves soon.
+	// PauseAndSnapshot pauses writes to the partitions that the node leads, waits for in-flight writes, and snapshots
+	// the partitions. Writes resume on ResumeWrites, or after MaxWritePause.
 	HoldCut(ctx context.Context, cut string) ([]Frozen, error)
-	// GoOn lets writes go on, and returns for how long they stood. An error means that the
-	// states may not be of one moment.
+	// ResumeWrites resumes writes and returns how long they were paused. An error means that the snapshots may not be
+	// consistent with each other.
 	GoOn(ctx context.Context, cut string) (time.Duration, error)
-	// UploadCut begins to put all frozen states into a place.
+	// UploadSnapshots starts uploading the node's snapshots to a backup location.
 	UploadCut(ctx context.Context, u Upload) error
-	// LookAtCut tells how far that is. A node gives up what nobody has asked for in CutPatience.
+	// UploadStatus returns the progress of the upload. It also serves as a keep-alive: a node releases snapshots that
+	// have not been accessed for SnapshotIdleTimeout.
 	LookAtCut(ctx context.Context, cut string) (*Uploaded, error)
-	// OpenCut returns the frozen state of a partition, as the store writes it, once.
+	// OpenSnapshot returns a partition's snapshot in the store's format. Each can be opened only once.
 	OpenCut(ctx context.Context, cut string, partition uint32) (io.ReadCloser, error)
-	// ReleaseCut gives up what is left of a cut. One that is not known is no error.
+	// ReleaseSnapshots frees the remaining snapshots of a set. An unknown set is not an error.
 	ReleaseCut(ctx context.Context, cut string) error
 }
 
 const (
-	// HoldTime is the longest time for which writes stand still when nobody lets them go on.
+	// MaxWritePause is how long writes stay paused if ResumeWrites is never called.
 	HoldTime = 250 * time.Millisecond
-	// CutPatience is for how long a node keeps frozen states that nobody asks for.
+	// SnapshotIdleTimeout is how long a node keeps snapshots that are not accessed.
 	CutPatience = 30 * time.Second
 
 	cutTries     = 40 // elections take a second or two
@@ -55,38 +56,38 @@ const (
 	keepCut      = CutPatience / 6
 )
 
-// Peer is a member with what people call it.
+// Peer is a Member with its display name.
 type Peer struct {
 	Member
 	Name string
 }
 
-// Cutter makes cuts of a cluster.
+// Snapshotter takes consistent snapshots of all partitions of a cluster.
 type Cutter struct {
 	// Cluster returns the number of partitions and the nodes that may lead some.
 	Cluster func() (partitions int, nodes []Peer)
-	// Splits returns those of the cluster's map; nil: there are none.
+	// Splits returns the splits in the cluster map. A nil function means that there are none.
 	Splits func() []ring.Split
-	// Sequential asks one node after the other, for simulations.
+	// Sequential makes calls to nodes one at a time, for simulations.
 	Sequential bool
 }
 
-// Cut is the state of all partitions at one moment, frozen in the memory of the nodes. It must be
-// closed.
+// SnapshotSet is a consistent snapshot of all partitions, held in the memory of their leaders. It must be closed.
 type Cut struct {
 	Name  string
 	Taken cluster.Millis
-	// Stood is the longest time for which a node took no writes.
+	// PauseDuration is the longest time for which any node paused writes.
 	Stood time.Duration
-	// Partitions are by number, without size and checksum, and Splits made the last of them.
+	// Partitions is indexed by partition number. Size and CRC are unset until Upload. The last len(Splits) partitions
+	// were created by Splits.
 	Partitions []Partition
 	Splits     []ring.Split
 
 	holders []holder
-	stop    context.CancelFunc // of keep
+	stop    context.CancelFunc // stops keepAlive
 }
 
-// holder is a node with the partitions of a cut that it has.
+// snapshotOwner is a node and the partitions whose snapshots it holds.
 type holder struct {
 	Peer
 	partitions []uint32
@@ -94,7 +95,8 @@ type holder struct {
 
 var errNoCluster = fmt.Errorf("this node is not part of a cluster yet: %w", cluster.ErrWrongCluster)
 
-// Make makes a cut. While a partition has no leader it tries again, for some seconds.
+// Take takes a snapshot set and keeps it alive until it is closed. It retries for several seconds while a partition has
+// no leader.
 func (c *Cutter) Make(ctx context.Context) (*Cut, error) {
 	for try := 1; ; try++ {
 		cut, err := c.Try(ctx)
@@ -119,8 +121,8 @@ func (c *Cutter) Make(ctx context.Context) (*Cut, error) {
 	}
 }
 
-// Try makes a cut if all partitions have leaders that go along. The nodes forget it soon unless
-// somebody looks at it.
+// TryTake makes one attempt to take a snapshot set, which requires the leaders of all partitions to take part. It sends
+// no keep-alives, so the nodes release the snapshots unless they are accessed.
 func (c *Cutter) Try(ctx context.Context) (*Cut, error) {
 	partitions, nodes := c.Cluster()
 	if partitions == 0 {
@@ -157,8 +159,8 @@ func newName() string {
 	return hex.EncodeToString(b)
 }
 
-// leaders asks who leads what, so that writes stop only when all partitions can take part. The
-// connections are there then, too.
+// leaders returns the nodes that lead partitions. Checking this first avoids pausing writes when some partition cannot
+// take part, and establishes the connections before the pause.
 func (c *Cutter) leaders(ctx context.Context, partitions int, nodes []Peer) ([]holder, error) {
 	ctx, cancel := context.WithTimeout(ctx, memberAnswer)
 	defer cancel()
@@ -176,7 +178,7 @@ func (c *Cutter) leaders(ctx context.Context, partitions int, nodes []Peer) ([]h
 	return leaders, nil
 }
 
-// covered returns an error unless every partition is in one of the lists, and in one only.
+// checkOneLeaderEach returns an error unless every partition appears in exactly one of the lists.
 func covered(partitions int, lists [][]uint32) error {
 	times := make([]int, partitions)
 	for _, list := range lists {
@@ -199,7 +201,7 @@ func covered(partitions int, lists [][]uint32) error {
 	return nil
 }
 
-// named returns the errors that there are, with the names of the nodes.
+// withNodeNames returns the non-nil errors, each prefixed with the name of its node.
 func named(nodes []Peer, errs []error) (out []error) {
 	for i, err := range errs {
 		if err != nil {
@@ -209,7 +211,7 @@ func named(nodes []Peer, errs []error) (out []error) {
 	return out
 }
 
-// hold has all leaders hold and freeze.
+// pauseAndSnapshot calls PauseAndSnapshot on all leaders.
 func (c *Cutter) hold(ctx context.Context, cut *Cut) ([][]Frozen, error) {
 	ctx, cancel := context.WithTimeout(ctx, HoldTime)
 	defer cancel()
@@ -221,7 +223,7 @@ func (c *Cutter) hold(ctx context.Context, cut *Cut) ([][]Frozen, error) {
 	return frozen, errors.Join(named(cut.peers(), errs)...)
 }
 
-// take notes what the nodes have frozen.
+// record stores the snapshots that the nodes reported and checks that they cover every partition once.
 func (cut *Cut) take(frozen [][]Frozen) error {
 	lists := make([][]uint32, len(frozen))
 	for i, list := range frozen {
@@ -239,8 +241,8 @@ func (cut *Cut) take(frozen [][]Frozen) error {
 	return covered(len(cut.Partitions), lists)
 }
 
-// settle notes which splits have happened, as the parents know, and leaves out those at the end that have not: there
-// is nothing yet to keep.
+// resolveSplits marks the splits that the parent partitions have applied, and drops trailing splits that are still
+// pending, since their children have no data yet.
 func (cut *Cut) settle() error {
 	first, times, last := len(cut.Partitions)-len(cut.Splits), map[uint32]int{}, 0
 	for i := range cut.Splits {
@@ -259,7 +261,7 @@ func (cut *Cut) settle() error {
 	return nil
 }
 
-// goOn lets all nodes go on. It is called when all have frozen.
+// resumeWrites resumes writes on all nodes. It must be called only after all of them have taken their snapshots.
 func (c *Cutter) goOn(ctx context.Context, cut *Cut) error {
 	ctx, cancel := context.WithTimeout(ctx, memberAnswer)
 	defer cancel()
@@ -272,15 +274,15 @@ func (c *Cutter) goOn(ctx context.Context, cut *Cut) error {
 	return errors.Join(named(cut.peers(), errs)...)
 }
 
-// release has the nodes give up a cut, whatever has ended the one that asked for it. Those that do
-// not hear it forget it by themselves.
+// release tells the nodes to free their snapshots, even if the caller's context is canceled. Nodes that miss the call
+// free them after SnapshotIdleTimeout.
 func (c *Cutter) release(cut *Cut) {
 	ctx, cancel := context.WithTimeout(context.Background(), memberAnswer)
 	defer cancel()
 	c.each(len(cut.holders), func(i int) error { return cut.holders[i].ReleaseCut(ctx, cut.Name) })
 }
 
-// each calls fn for 0 to n-1, at once if it may, and returns what they return.
+// fanOut calls fn for 0 to n-1, concurrently unless c.Sequential is set, and returns the results.
 func (c *Cutter) each(n int, fn func(i int) error) []error {
 	errs := make([]error, n)
 	var calls sync.WaitGroup
@@ -303,7 +305,7 @@ func (cut *Cut) peers() []Peer {
 	return peers
 }
 
-// keep has the nodes keep the cut.
+// keepAlive polls the nodes so that they do not release their snapshots.
 func (cut *Cut) keep(ctx context.Context) {
 	ticker := time.NewTicker(keepCut)
 	defer ticker.Stop()
@@ -317,14 +319,14 @@ func (cut *Cut) keep(ctx context.Context) {
 			go func() {
 				ctx, cancel := context.WithTimeout(ctx, keepCut)
 				defer cancel()
-				_, _ = h.LookAtCut(ctx, cut.Name) // whoever needs the cut sees what is wrong with it
+				_, _ = h.LookAtCut(ctx, cut.Name) // errors surface when the set is used
 			}()
 		}
 	}
 }
 
-// Open returns the state of a partition as a store writes it (see package store). A partition can
-// be opened once; closing it frees the memory that its state took.
+// Open returns a partition's snapshot in the format of package store. Each partition can be opened once; closing the
+// reader frees the snapshot's memory.
 func (cut *Cut) Open(ctx context.Context, partition int) (io.ReadCloser, error) {
 	for _, h := range cut.holders {
 		if slices.Contains(h.partitions, uint32(partition)) {
@@ -334,7 +336,7 @@ func (cut *Cut) Open(ctx context.Context, partition int) (io.ReadCloser, error) 
 	return nil, fmt.Errorf("the snapshot has %d partitions, so there is no partition %d", len(cut.Partitions), partition)
 }
 
-// Close has the nodes free what they have not yet.
+// Close releases the snapshots that the nodes still hold.
 func (cut *Cut) Close() {
 	if cut.stop != nil {
 		cut.stop()
@@ -342,5 +344,5 @@ func (cut *Cut) Close() {
 	new(Cutter).release(cut)
 }
 
-// oneLine joins what errors.Join has made into a sentence for people.
+// oneLine formats the result of errors.Join on a single line.
 func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }

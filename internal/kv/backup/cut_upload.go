@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Upload says where a node puts the states of a cut.
+// UploadRequest tells a node where to upload the snapshots of a set.
 type Upload struct {
 	Cut       string              `json:"cut"`
 	Place     cluster.BackupPlace `json:"place"`
@@ -18,39 +18,38 @@ type Upload struct {
 	Attempt   string              `json:"attempt"`
 }
 
-// Object returns the name of the object with the state of a partition.
+// Object returns the object name for a partition's snapshot.
 func (u *Upload) Object(partition int) string {
 	return StateName(u.ClusterID, u.Backup, u.Attempt, partition)
 }
 
-// Uploaded is how far a node is with that.
+// UploadProgress is the status of a node's upload.
 type Uploaded struct {
 	Done    uint64                 `json:"done"` // bytes of keys and values
 	Stored  []Stored               `json:"stored,omitempty"`
-	Problem *cluster.BackupProblem `json:"problem,omitempty"` // it has given up
+	Problem *cluster.BackupProblem `json:"problem,omitempty"` // set if the upload failed
 }
 
-// Stored is the state of a partition in its place.
+// StoredSnapshot describes a partition snapshot that has been uploaded.
 type Stored struct {
 	Number uint32 `json:"number"`
 	Size   int64  `json:"size"`
 	CRC    uint32 `json:"crc"`
 }
 
-// errNodeLost: a node has stopped, or has started again, and with it went the states that it had frozen.
-// Another cut may do.
+// errNodeLost means that a node stopped or restarted and lost its snapshots. A retry with a new snapshot set may
+// succeed.
 var errNodeLost = errors.New("the backup's snapshots were lost with node")
 
 const (
 	firstLook   = 20 * time.Millisecond
 	longestLook = time.Second
-	// silence is after how long without an answer a node is given up.
+	// nodeLostTimeout is how long a node may be unresponsive before it is considered lost.
 	silence = 20 * time.Second
 )
 
-// Upload has all nodes put their states into a place, and returns when they have. Sizes and
-// checksums are in Partitions then. It calls progress with the bytes of keys and values that are
-// done, now and then.
+// Upload makes all nodes upload their snapshots, waits for them to finish, and fills in the sizes and checksums in
+// Partitions. It periodically calls progress with the number of key and value bytes uploaded.
 func (cut *Cut) Upload(ctx context.Context, u Upload, progress func(done uint64)) error {
 	u.Cut = cut.Name
 	for _, h := range cut.holders {
@@ -83,7 +82,7 @@ func (cut *Cut) Upload(ctx context.Context, u Upload, progress func(done uint64)
 			case errors.Is(err, cluster.ErrNotFound) || time.Since(heard[i]) > silence:
 				return fmt.Errorf("%w %s: %w", errNodeLost, h.Name, err)
 			default:
-				continue // it may answer yet
+				continue // the node may still respond
 			}
 			done += state.Done
 			stored += len(state.Stored)
@@ -100,7 +99,7 @@ func (cut *Cut) Upload(ctx context.Context, u Upload, progress func(done uint64)
 	}
 }
 
-// look asks a node how far it is.
+// pollUpload returns a node's upload progress.
 func (cut *Cut) look(ctx context.Context, h holder) (state *Uploaded, err error) {
 	err = withTimeout(ctx, func(ctx context.Context) error { state, err = h.LookAtCut(ctx, cut.Name); return err })
 	if err == nil && state.Problem != nil {

@@ -6,14 +6,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// unfinishedFor is how long half a backup is kept: it may still be under way.
+// incompleteRetention is how long an incomplete backup is kept, since it may still be in progress.
 const unfinishedFor = 24 * time.Hour
 
-// Expired returns which backups are not to be kept any longer. They come with the newest first, as
-// List returns them. The newest whole one always stays.
+// Expired returns the backups that the retention settings allow to be deleted. backups must be sorted newest first, as
+// List returns them. The newest restorable backup never expires.
 func Expired(backups []cluster.Backup, settings cluster.Backups, now time.Time) []cluster.Backup {
 	var old []cluster.Backup
-	whole := 0 // newer ones that can be restored
+	whole := 0 // number of newer restorable backups
 	for _, b := range backups {
 		age := now.Sub(time.UnixMilli(int64(b.Taken)))
 		switch {

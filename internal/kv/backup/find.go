@@ -11,8 +11,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Find returns the backup that fits a wish. If there is none, or it cannot be restored, the error is a *cluster.BackupProblem
-// that says what can be. The manifest is nil if the answer is FoundBackup.None.
+// Find returns the backup that matches a restore request. If there is none, or it cannot be restored, the error is a
+// *cluster.BackupProblem that lists the alternatives. The manifest is nil if FoundBackup.None is set.
 func Find(ctx context.Context, b bucket.Bucket, wish cluster.RestoreWish) (*cluster.FoundBackup, *Manifest, error) {
 	inventories, err := selectClusters(ctx, b, wish)
 	if err != nil {
@@ -35,7 +35,7 @@ func Find(ctx context.Context, b bucket.Bucket, wish cluster.RestoreWish) (*clus
 	restore := cluster.Restore{Place: wish.Place, Backup: found.ClusterID + "/" + found.Name, Keys: found.Keys, Bytes: found.Bytes}
 	moment := wish.At
 	if moment == 0 && wish.Backup == "" {
-		moment = found.RestorableTo // the newest that there is
+		moment = found.RestorableTo // the latest restorable time
 	}
 	if moment = max(moment, found.Taken); moment > found.Taken {
 		restore.Until = moment
@@ -46,7 +46,8 @@ func Find(ctx context.Context, b bucket.Bucket, wish cluster.RestoreWish) (*clus
 	return &cluster.FoundBackup{Restore: restore, Backup: *found, Spec: m.Spec}, m, nil
 }
 
-// search chooses among the backups of some clusters. It reads only the likely candidates, and all backups only if none fits.
+// search chooses among the backups of the given clusters. It tries the likely candidates first, and reads all backups
+// only if none of them matches.
 func search(ctx context.Context, b bucket.Bucket, inventories []*inventory, wish cluster.RestoreWish) (found *cluster.Backup, err error) {
 	for _, read := range []func(*inventory, context.Context, cluster.RestoreWish) ([]described, error){
 		(*inventory).candidates, (*inventory).everything,
@@ -67,10 +68,10 @@ func search(ctx context.Context, b bucket.Bucket, inventories []*inventory, wish
 	return found, err
 }
 
-// namesBackup reports whether a wish asks for a backup by name.
+// namesBackup reports whether req selects a backup by name.
 func namesBackup(wish cluster.RestoreWish) bool { return wish.Backup != "" && wish.Backup != latest }
 
-// choose returns the backup that a wish is for. Unless it names one, damaged ones are passed over.
+// choose returns the backup that matches req. Damaged backups are skipped unless req names one.
 func choose(place string, backups []cluster.Backup, wish cluster.RestoreWish) (*cluster.Backup, error) {
 	if namesBackup(wish) {
 		return chooseNamed(place, backups, wish)
@@ -83,7 +84,7 @@ func choose(place string, backups []cluster.Backup, wish cluster.RestoreWish) (*
 		return nil, notFound("%s has no complete backup: check that this is the backup URL of the source cluster", place)
 	}
 	if wish.At == 0 {
-		// The newest can be of a cluster that was made anew by mistake, or emptied.
+		// An empty newest backup may come from a cluster that was recreated or flushed by mistake.
 		i := slices.IndexFunc(whole, func(b cluster.Backup) bool { return b.Keys > 0 })
 		if i > 0 {
 			return nil, notFound("the newest backup, %s/%s from %s, has no keys: select it by name to restore it anyway, or choose one "+
@@ -124,12 +125,12 @@ func notFound(format string, args ...any) error {
 	return &cluster.BackupProblem{Reason: cluster.BackupNotFound, Message: fmt.Sprintf(format, args...)}
 }
 
-// notCovered says which moments beside the wished one can be restored.
+// notCovered returns an error that lists the restorable times closest to at.
 func notCovered(whole []cluster.Backup, at cluster.Millis) error {
 	var before, after *cluster.Backup
 	for i := range whole {
 		if whole[i].Taken > at {
-			after = &whole[i] // the last of them is the nearest
+			after = &whole[i] // the last match is the closest
 		} else if before == nil || whole[i].RestorableTo > before.RestorableTo {
 			before = &whole[i]
 		}
@@ -154,7 +155,7 @@ func span(b *cluster.Backup) string {
 	return fmt.Sprintf("%s (backup %s)", moment(b.Taken), b.Name)
 }
 
-// list names some backups, the newest first.
+// formatBackups lists the first few restorable backups for an error message.
 func list(backups []cluster.Backup) string {
 	const most = 5
 	var names []string

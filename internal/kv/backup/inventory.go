@@ -10,16 +10,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// nearest is how many backups with default names are read on each side of the wanted time. One would do, but a backup can be
-// incomplete or damaged, and people choose similar names in their own time zone.
+// candidateWindow is how many backups with default names are read on each side of the target time. More than one is
+// needed because a backup can be incomplete or damaged, and users may choose similar names in their own time zone.
 const nearest = 8
 
-// inventory answers questions about the backups of a cluster without reading all of them: default names tell when a backup
-// was taken.
+// inventory searches a cluster's backups without reading all of them. It relies on default names being timestamps.
 type inventory struct {
 	shelf *Shelf
 	names []string
-	// recent are the newest backups, the oldest, and those with other names; newest first. The archived log is not looked at.
+	// recent holds the newest backups, the oldest one, and all with custom names, newest first. It does not reflect the
+	// archived log.
 	recent []described
 }
 
@@ -43,7 +43,8 @@ func takeInventories(ctx context.Context, b bucket.Bucket, clusterIDs []string) 
 	return slices.DeleteFunc(all, func(v *inventory) bool { return len(v.recent) == 0 }), nil
 }
 
-// namesNear returns the backups that may be the last one before a time. For 0 these are the newest, and the oldest is added.
+// namesNear returns the names of the backups that may be the last one before at. If at is 0, it returns the newest
+// backups and the oldest one.
 func (v *inventory) namesNear(at cluster.Millis) []string {
 	var dated, other []string
 	for _, name := range v.names {
@@ -63,7 +64,7 @@ func (v *inventory) namesNear(at cluster.Millis) []string {
 	return append(other, dated[max(0, i-nearest):min(len(dated), i+nearest)]...)
 }
 
-// candidates returns the backup that a wish is most likely for, with how far the log follows it.
+// candidates returns the backup most likely to match req, with RestorableTo set.
 func (v *inventory) candidates(ctx context.Context, wish cluster.RestoreWish) (some []described, err error) {
 	switch name := strings.TrimPrefix(wish.Backup, v.shelf.clusterID+"/"); {
 	case namesBackup(wish) && !slices.Contains(v.names, name):
@@ -83,14 +84,14 @@ func (v *inventory) candidates(ctx context.Context, wish cluster.RestoreWish) (s
 	best := slices.IndexFunc(some, func(d described) bool {
 		return !d.Incomplete && d.Damage == "" && (wish.At == 0 || d.Taken <= wish.At)
 	})
-	// An empty backup is restored unasked only if all are empty, which these few do not show.
+	// An empty backup is chosen by default only if all backups are empty, which this sample cannot show.
 	if best < 0 || wish.At == 0 && some[best].Keys == 0 {
 		return v.everything(ctx, wish)
 	}
 	return some[best : best+1], v.shelf.follow(ctx, some[best:best+1])
 }
 
-// everything returns all backups, with how far the log follows them.
+// allBackups returns all backups, with RestorableTo set.
 func (v *inventory) everything(ctx context.Context, _ cluster.RestoreWish) ([]described, error) {
 	all, err := v.shelf.describeAll(ctx)
 	if err != nil {
@@ -99,7 +100,7 @@ func (v *inventory) everything(ctx context.Context, _ cluster.RestoreWish) ([]de
 	return all, v.shelf.follow(ctx, all)
 }
 
-// source summarizes the cluster, without looking at the archived log. It is false if the cluster has no complete backup.
+// source summarizes the cluster without reading the archived log. ok is false if the cluster has no complete backup.
 func (v *inventory) source() (s cluster.BackupSource, newest *described, ok bool) {
 	s = cluster.BackupSource{ClusterID: v.shelf.clusterID, Backups: len(v.names)}
 	for i := range v.recent {

@@ -11,55 +11,54 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Host is the node that a keeper is on.
+// Host is the node on which a Manager runs.
 type Host interface {
 	Member
 	ID() cluster.NodeID
-	// Cluster returns the newest map, nil before there is one, and the node that keeps the backups,
-	// "" while there is none.
+	// Cluster returns the latest cluster map, or nil if there is none yet, and the ID of the node whose manager should
+	// be active, or "" if there is none.
 	Cluster() (m *cluster.Map, keeper cluster.NodeID)
-	// HasRoom tells whether there is memory for so many bytes more.
+	// HasMemoryFor reports whether the node can allocate this many more bytes.
 	HasRoom(bytes uint64) bool
-	// Pace returns a function that long work calls between small pieces, so that it yields to what
-	// clients wait for.
+	// Pace returns a function that background work calls between small steps to yield to client requests.
 	Pace() (rest func())
 }
 
-// Remote is another node. Its BackupAdmin answers only if that node keeps the backups.
+// Remote is a client for another node. Its BackupAdmin methods succeed only if that node's manager is active.
 type Remote interface {
 	Member
 	cluster.BackupAdmin
 	Close()
 }
 
-// Options make a Keeper.
+// Options configures a Manager.
 type Options struct {
 	Host Host
-	// Dial returns another node of the cluster. It does not connect yet.
+	// Dial returns a client for another node of the cluster. It connects lazily.
 	Dial func(clusterID string, m *cluster.Member) Remote
-	// OpenBackups and OpenRestore open places, each with its own credentials.
+	// OpenBackups and OpenRestore open a location with the backup and the restore credentials, respectively.
 	OpenBackups, OpenRestore func(cluster.BackupPlace) (bucket.Bucket, error)
 	Logger                   *slog.Logger
-	Version                  string // of this build
+	Version                  string // version of this binary
 }
 
-// Keeper looks after the backups of a cluster. Every node has one, and the one at the leader of
-// partition 0 is in office: it makes backups when they are due or asked for, has them read back,
-// and deletes old ones. The others pass on what they are asked.
+// Manager manages the backups of a cluster. Every node has one, but only the manager on the leader of partition 0 is
+// active: it takes scheduled and requested backups, verifies them, and deletes expired ones. The others forward
+// requests to it.
 //
-// All that has to outlive a keeper is in the place. If it ends in the middle of a backup, its
-// successor begins that backup again. Two that are in office for a moment do no harm: each writes
-// its states into a folder of its own, and the manifest can be created only once.
+// All durable state is in the backup location. If a manager stops during a backup, its successor restarts that backup.
+// It is safe for two managers to be active briefly: each attempt writes to its own directory, and the manifest can be
+// created only once.
 type Keeper struct {
 	o        Options
 	cutter   Cutter
-	wake     chan struct{} // there is something to do
+	wake     chan struct{} // signals pending work
 	counts   counts
 	searches searches
 
 	mu      sync.Mutex
 	remotes map[cluster.NodeID]dialed // guarded by mu
-	office  *office                   // nil: another node is in office; guarded by mu
+	office  *office                   // nil unless this manager is active; guarded by mu
 }
 
 type dialed struct {
@@ -67,7 +66,7 @@ type dialed struct {
 	Remote
 }
 
-// NewKeeper returns a keeper that answers. It looks after backups while Run runs.
+// NewManager returns a manager that is ready to serve requests. Scheduled work is done by Run.
 func NewKeeper(o Options) *Keeper {
 	k := &Keeper{o: o, wake: make(chan struct{}, 1), remotes: map[cluster.NodeID]dialed{}}
 	k.cutter.Cluster = k.members
@@ -81,10 +80,10 @@ func NewKeeper(o Options) *Keeper {
 	return k
 }
 
-// lookForWork is how often a keeper looks whether something is due.
+// tickInterval is how often a manager checks for due work.
 const lookForWork = time.Second
 
-// Run works until ctx ends.
+// Run performs scheduled work until ctx is canceled.
 func (k *Keeper) Run(ctx context.Context) {
 	ticker := time.NewTicker(lookForWork)
 	defer ticker.Stop()
@@ -104,7 +103,7 @@ func (k *Keeper) Run(ctx context.Context) {
 	}
 }
 
-// wakeUp has the keeper look for work at once.
+// wakeUp makes Run check for work immediately.
 func (k *Keeper) wakeUp() {
 	select {
 	case k.wake <- struct{}{}:
@@ -112,12 +111,13 @@ func (k *Keeper) wakeUp() {
 	}
 }
 
-// backsUp reports whether a cluster is expected to have backups. m may be nil.
+// backupsEnabled reports whether the cluster has a backup location and is not being restored. m may be nil.
 func backsUp(m *cluster.Map) bool {
 	return m != nil && m.Settings.Backups.Place.URL != "" && (m.Restore == nil || m.Restore.Finished)
 }
 
-// inOffice returns the office if this node is to keep the backups and there is a place for them.
+// syncActive activates or deactivates the manager according to the cluster map. It returns nil unless backups are
+// enabled and this node is responsible for them.
 func (k *Keeper) inOffice() *office {
 	m, keeper := k.o.Host.Cluster()
 	if !backsUp(m) || keeper != k.o.Host.ID() {
@@ -137,7 +137,7 @@ func (k *Keeper) inOffice() *office {
 	return k.office
 }
 
-// leave gives up the office, and the backup under way: the next keeper begins it again.
+// deactivate cancels and returns the active state, if any. The next active manager restarts an interrupted backup.
 func (k *Keeper) leave() *office {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -148,7 +148,7 @@ func (k *Keeper) leave() *office {
 	return o
 }
 
-// members returns the nodes of the cluster, for a cut.
+// members returns the partition count and the nodes that may take part in a snapshot set.
 func (k *Keeper) members() (partitions int, nodes []Peer) {
 	m, _ := k.o.Host.Cluster()
 	if m == nil {
@@ -166,7 +166,7 @@ func (k *Keeper) members() (partitions int, nodes []Peer) {
 	return m.Partitions, nodes
 }
 
-// remote returns another node. Connections are kept as long as its address stays.
+// remote returns the client for another node. Clients are cached until the node's address changes.
 func (k *Keeper) remote(m *cluster.Map, member *cluster.Member) Remote {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -182,6 +182,5 @@ func (k *Keeper) remote(m *cluster.Map, member *cluster.Member) Remote {
 	return k.remotes[member.ID].Remote
 }
 
-// Cut freezes the state of the whole cluster at one moment, for whoever wants to read it. Every node
-// can do that. It must be closed.
+// Snapshot takes a consistent snapshot of the whole cluster. It works on any node. The caller must close the result.
 func (k *Keeper) Cut(ctx context.Context) (*Cut, error) { return k.cutter.Make(ctx) }

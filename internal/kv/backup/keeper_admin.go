@@ -10,12 +10,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// passing is for how long a call waits for a node that keeps the backups.
+// forwardTimeout is how long a request waits for an active manager.
 const passing = 5 * time.Second
 
 var _ cluster.BackupAdmin = (*Keeper)(nil)
 
-// pass has the keeper in office answer, wherever it is.
+// forward runs call against the active manager, local or remote, and retries while leadership changes.
 func pass[A any](ctx context.Context, k *Keeper, call func(context.Context, cluster.BackupAdmin) (A, error)) (A, error) {
 	for until := time.Now().Add(passing); ; {
 		m, keeper := k.o.Host.Cluster()
@@ -40,7 +40,7 @@ func pass[A any](ctx context.Context, k *Keeper, call func(context.Context, clus
 	}
 }
 
-// elsewhere tells whether nobody has done anything, and another node may soon be the one to ask.
+// isRetryable reports whether err means that the request had no effect and may soon succeed on another node.
 func elsewhere(err error) bool {
 	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" {
 		return true
@@ -77,7 +77,8 @@ func (k *Keeper) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error 
 	return err
 }
 
-// FindBackup implements cluster.BackupAdmin. Every node can do it. If ctx ends first, the search continues for the next call.
+// FindBackup implements cluster.BackupAdmin. It runs on any node. If ctx is canceled, the search continues and a later
+// call gets its result.
 func (k *Keeper) FindBackup(ctx context.Context, r cluster.RestoreWish) (*cluster.FoundBackup, error) {
 	return k.searches.wait(ctx, r, func(ctx context.Context) (*cluster.FoundBackup, error) {
 		place, err := k.o.OpenRestore(r.Place)
@@ -109,7 +110,7 @@ func (k *Keeper) ListLocation(ctx context.Context, r cluster.ListLocation) (*clu
 	return &cluster.BackupLocation{Clusters: sources}, nil
 }
 
-// InOffice is the keeper for other nodes: it answers with cluster.ErrNotLeader if it is not in office.
+// LocalAdmin serves requests forwarded by other nodes. It returns cluster.ErrNotLeader if the manager is not active.
 type InOffice struct{ *Keeper }
 
 func (k InOffice) here() (*office, error) {
@@ -144,7 +145,7 @@ func (k InOffice) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus, er
 	k.wakeUp()
 	select {
 	case <-o.lookedOnce:
-	case <-ctx.Done(): // the status says that nobody has looked yet
+	case <-ctx.Done(): // the status shows that no refresh has completed
 	case <-time.After(passing):
 	}
 	return o.status(), nil
@@ -195,7 +196,7 @@ func (k InOffice) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error
 	return o.remove(ctx, r.Name)
 }
 
-// of returns the office if it is that of a cluster.
+// activeFor is like requireActive, but also checks the cluster ID.
 func (k InOffice) of(clusterID string) (*office, error) {
 	o, err := k.here()
 	if err == nil && o.clusterID != clusterID {

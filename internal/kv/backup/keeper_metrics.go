@@ -8,7 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// counts are how often something went wrong, by reason.
+// failureCounts counts failed operations by reason.
 type counts struct {
 	mu       sync.Mutex
 	failures map[cluster.BackupReason]float64 // guarded by mu
@@ -41,7 +41,7 @@ var (
 		"Failed backup operations on this node, by reason.", []string{"reason"}, nil)
 )
 
-// Collector returns the metrics of the backups.
+// Collector returns a collector for the backup metrics.
 func (k *Keeper) Collector() prometheus.Collector { return collector{k} }
 
 type collector struct{ k *Keeper }
@@ -73,7 +73,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	s := o.status()
 	if s.Looked == 0 {
-		return // it would look as if there was no backup
+		return // zero gauges would suggest that there are no backups
 	}
 	verified, running, whole, stored := cluster.Millis(0), 0.0, 0, uint64(0)
 	for _, b := range s.Backups {

@@ -14,60 +14,60 @@ import (
 )
 
 const (
-	// lookEvery is how often the place is read although nothing has changed from here.
+	// refreshInterval is how often the location is listed when this node has not changed it.
 	lookEvery = time.Minute
-	// lookTimeout is how long a listing of the backups may make no progress. It also bounds the look at the archived log.
+	// refreshTimeout is how long a listing of the backups may stall. It also bounds the scan of the archived log.
 	lookTimeout = 30 * time.Second
-	// expiryTimeout bounds the deletion of expired backups after a look.
+	// expiryTimeout bounds the deletion of expired backups after a refresh.
 	expiryTimeout = 5 * time.Minute
 	// othersEvery is how often the other clusters in the location are listed, and othersTimeout bounds that.
 	othersEvery, othersTimeout = time.Hour, 15 * time.Second
-	// tidyEvery is how often the archived log is tidied.
+	// compactInterval is how often the archived log is compacted.
 	tidyEvery = 20 * time.Minute
-	// behind is by how much the archived log may be late before somebody has to know.
+	// maxLogLag is how far the archived log may lag before the status reports a problem.
 	behind = 3 * time.Minute
-	// baseEvery is how often a backup is made for the archived log at most: a node that cannot ship its
-	// log must not fill the place.
+	// minBaseInterval is the minimum time between base backups for the archived log, so that a node that cannot archive
+	// its log does not fill the location.
 	baseEvery = 10 * time.Minute
-	// overdue is how late a backup of the schedule may be.
+	// maxScheduleDelay is how late a scheduled backup may be before the status reports a problem.
 	overdue = time.Hour
-	// After a failure the next try comes after firstRetry, then later and later.
+	// Retries back off exponentially between these bounds.
 	firstRetry, longestRetry = 30 * time.Second, 10 * time.Minute
 
 	latest = "latest"
 )
 
-// office is what a keeper knows while it is in office, for one place.
+// activeManager is the state of a Manager while it is active for one backup location.
 type office struct {
 	k         *Keeper
 	clusterID string
 	since     time.Time
-	ctx       context.Context // ends with the office
+	ctx       context.Context // canceled on deactivation
 	end       context.CancelFunc
 
-	lookedOnce chan struct{} // closed after the first look at the place
-	looking    sync.Mutex    // held while the place is read
-	shelf      *Shelf        // guarded by looking
-	nextOthers time.Time     // when the other clusters are listed again; guarded by looking
-	restored   bool          // the cluster started with a backup
+	lookedOnce chan struct{} // closed after the first refresh
+	looking    sync.Mutex    // held during a refresh
+	shelf      *Shelf        // guarded by refreshMu
+	nextOthers time.Time     // when to list the other clusters again; guarded by refreshMu
+	restored   bool          // the cluster was restored from a backup
 
-	mu        sync.Mutex // guards the rest
+	mu        sync.Mutex // guards the fields below
 	settings  cluster.Backups
-	backups   []cluster.Backup // in the place, the newest first
-	looked    time.Time        // when that was so; zero: nobody has looked yet
+	backups   []cluster.Backup // newest first
+	looked    time.Time        // when backups was listed; zero if never
 	nextLook  time.Time
-	needed    bool                   // a backup, whatever the schedule says: the archived log has to begin with one
-	unread    *cluster.BackupProblem // why the last look came to nothing
-	logUnread *cluster.BackupProblem // why the last look could not read the archived log
+	needed    bool                   // the archived log needs a base backup, regardless of the schedule
+	unread    *cluster.BackupProblem // why the last refresh failed
+	logUnread *cluster.BackupProblem // why the last refresh could not read the archived log
 	others    []cluster.BackupSource // the other clusters in the location
-	tidying   bool                   // the archived log is being tidied
-	tidied    time.Time              // when that last started
+	tidying   bool                   // a log compaction is running
+	tidied    time.Time              // when the last compaction started
 	running   *cluster.BackupProgress
-	failed    *cluster.BackupProblem // why the last work with a backup came to nothing
-	retry     time.Time              // nothing is begun by itself before that
-	pause     time.Duration          // that was until then
+	failed    *cluster.BackupProblem // why the last operation failed
+	retry     time.Time              // no operation starts automatically before this time
+	pause     time.Duration          // the delay that produced retryAt
 
-	tasks sync.WaitGroup // the work with a backup
+	tasks sync.WaitGroup // background operations
 }
 
 func newOffice(k *Keeper, m *cluster.Map) *office {
@@ -83,7 +83,7 @@ func (o *office) setSettings(s cluster.Backups) {
 	o.settings = s
 }
 
-// open returns the place.
+// open opens the backup location.
 func (o *office) open() (bucket.Bucket, error) {
 	o.mu.Lock()
 	place := o.settings.Place
@@ -91,7 +91,7 @@ func (o *office) open() (bucket.Bucket, error) {
 	return o.k.o.OpenBackups(place)
 }
 
-// work does what is due. Only Run calls it.
+// tick performs the work that is due. Only Run calls it.
 func (o *office) work(ctx context.Context) {
 	o.mu.Lock()
 	due := !time.Now().Before(o.nextLook)
@@ -119,7 +119,7 @@ func (o *office) isFirstLook() bool {
 	}
 }
 
-// look reads which backups there are.
+// refresh reloads the list of backups from the location.
 func (o *office) look(ctx context.Context) error {
 	o.looking.Lock()
 	defer o.looking.Unlock()
@@ -133,7 +133,7 @@ func (o *office) look(ctx context.Context) error {
 		o.listOthers(ctx)
 	}
 	if errors.Is(ctx.Err(), context.Canceled) {
-		return ctx.Err() // the caller has gone
+		return ctx.Err() // the caller canceled
 	}
 	backups := backupsOf(all)
 	o.mu.Lock()
@@ -162,7 +162,7 @@ func (o *office) look(ctx context.Context) error {
 	return nil
 }
 
-// keepRestorableTo copies from an earlier listing how far the log follows each backup.
+// keepRestorableTo carries each backup's RestorableTo over from an earlier listing.
 func keepRestorableTo(backups, earlier []cluster.Backup) {
 	known := map[cluster.Millis]cluster.Millis{}
 	for _, b := range earlier {
@@ -173,8 +173,8 @@ func keepRestorableTo(backups, earlier []cluster.Backup) {
 	}
 }
 
-// list reads the manifests, which is all that the schedule and expiry need. It may take as long as the bucket keeps answering.
-// After a failure the bucket is reopened, perhaps with other credentials.
+// list reads the manifests, which is all that scheduling and expiry need. It times out only if the bucket stops
+// responding. After a failure the bucket is reopened, to pick up new credentials.
 func (o *office) list(ctx context.Context) ([]described, error) {
 	if o.shelf == nil {
 		place, err := o.open()
@@ -198,14 +198,15 @@ func (o *office) list(ctx context.Context) ([]described, error) {
 	return all, err
 }
 
-// followLog finds out how far the archived log follows the backups. What it has read before a timeout is kept for the next look.
+// scanLog determines how far the archived log extends each backup. Objects read before a timeout stay cached for the
+// next refresh.
 func (o *office) followLog(ctx context.Context, all []described) error {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
 	return o.shelf.follow(ctx, all)
 }
 
-// listOthers finds the other clusters in the location, when that is due.
+// listOthers lists the other clusters in the location, if that is due.
 func (o *office) listOthers(ctx context.Context) {
 	if time.Now().Before(o.nextOthers) {
 		return
@@ -224,7 +225,7 @@ func (o *office) listOthers(ctx context.Context) {
 	o.others = others
 }
 
-// changed has the place read again soon.
+// requestRefresh schedules an immediate refresh.
 func (o *office) changed() {
 	o.mu.Lock()
 	o.nextLook = time.Time{}
@@ -232,7 +233,7 @@ func (o *office) changed() {
 	o.k.wakeUp()
 }
 
-// beginWhatIsDue makes the next backup of the schedule, or reads one back.
+// startDueOperation starts a backup or a verification if one is due.
 func (o *office) beginWhatIsDue(ctx context.Context) {
 	now := time.Now()
 	o.mu.Lock()
@@ -247,13 +248,13 @@ func (o *office) beginWhatIsDue(ctx context.Context) {
 	switch {
 	case busy:
 	case needed || !next.IsZero() && !next.After(now):
-		_, _ = o.start(ctx, begun{}) // the status tells what went wrong
+		_, _ = o.start(ctx, begun{}) // failures are reported in the status
 	case verify >= 0:
 		_, _ = o.startVerifying(ctx, b)
 	}
 }
 
-// removeExpired deletes what is not to be kept any longer.
+// removeExpired deletes expired backups.
 func (o *office) removeExpired(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, expiryTimeout)
 	defer cancel()
@@ -272,7 +273,8 @@ func (o *office) removeExpired(ctx context.Context) {
 	}
 }
 
-// tidyLog starts Shelf.TidyLog in the background when that is due. It resumes where the last run stopped, on any node.
+// maybeCompactLog starts Catalog.CompactLog in the background if it is due. Compaction resumes where the last run
+// stopped, even if that was on another node.
 func (o *office) tidyLog() {
 	o.looking.Lock()
 	shelf := o.shelf
@@ -309,7 +311,7 @@ func (o *office) delete(ctx context.Context, name string) error {
 	return nil
 }
 
-// remove deletes a backup that somebody wants to be gone.
+// deleteOnRequest deletes a backup at a user's request.
 func (o *office) remove(ctx context.Context, name string) error {
 	o.mu.Lock()
 	running := o.running != nil && o.running.Name == name
@@ -328,7 +330,7 @@ func (o *office) remove(ctx context.Context, name string) error {
 	return nil
 }
 
-// named returns a backup that can be restored.
+// lookup returns the complete backup with the given name, which may be "latest".
 func (o *office) named(name string) (cluster.Backup, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -347,7 +349,7 @@ func (o *office) named(name string) (cluster.Backup, error) {
 	return o.backups[i], nil
 }
 
-// status tells what there is.
+// status returns the known backups, the running operation and the most important problem.
 func (o *office) status() *cluster.BackupsStatus {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -387,7 +389,7 @@ func (o *office) status() *cluster.BackupsStatus {
 	return s
 }
 
-// damage tells that the newest backup is damaged, and which one is not.
+// damageProblem reports the damage to the newest backup and names the newest intact one.
 func damage(backups []cluster.Backup, newest, good int) *cluster.BackupProblem {
 	text := backups[newest].Damage + "; there is no other intact backup: create one now"
 	if good >= 0 {

@@ -14,29 +14,30 @@ import (
 )
 
 const (
-	// lookBudget is the number of requests after which a look at the archive stops reading older objects.
+	// scanBudget is the number of requests after which a scan of the archive stops reading older objects.
 	lookBudget = 400
-	// relistings is how often a look starts over because objects were merged while it read them.
+	// maxRelistings bounds how often a scan restarts because objects were merged while it read them.
 	relistings = 3
 )
 
-// archive finds out how far the archived log reaches, in a bounded number of requests.
+// archive determines how far the archived log reaches, using a bounded number of requests.
 //
-// It reads objects from the newest backwards. If the budget ends first, the older ones are taken from the summary, and those
-// in between are assumed to have no gap. A restore reads every object that it needs, so a wrong assumption makes it fail with
-// the time of the gap; it never yields wrong data. Further looks read only what is new, and use the rest of their budget to
-// reach the summary.
+// A scan reads objects from newest to oldest. If it exhausts its budget, the older objects are taken from the summary,
+// and those in between are assumed to have no gap. A restore reads every object that it needs, so a wrong assumption
+// makes it fail with the time of the gap; it never yields wrong data. Later scans read only new objects, and spend the
+// rest of their budget working back toward the summary.
 type archive struct {
 	bucket    bucket.Bucket
 	clusterID string
 	budget    int
 
-	hours   map[string]*hour // that have been listed; nil before the first look
-	summary *summary         // nil: not needed so far
-	// exact is what the objects that were read cover. These include all hours after unread; "": all there are.
+	hours   map[string]*hour // listed hours; nil before the first scan
+	summary *summary         // nil until needed
+	// exact is the coverage of the objects that were read. They include all hours after unread, or all hours if unread
+	// is "".
 	exact  cover
 	unread string
-	// estimated adds the summary and the assumption to exact.
+	// estimated is exact plus the summary and the ranges assumed in between.
 	estimated cover
 }
 
@@ -44,14 +45,14 @@ func newArchive(b bucket.Bucket, clusterID string, budget int) *archive {
 	return &archive{bucket: b, clusterID: clusterID, budget: budget}
 }
 
-// look finds out what is archived after a time. newest is the newest backup that the caller is interested in.
+// scan updates the coverage of the log archived after since. newest is the newest backup of interest to the caller.
 func (a *archive) look(ctx context.Context, since cluster.Millis, newest *Manifest) error {
 	names, err := hoursSince(ctx, a.bucket, a.clusterID, since)
 	if err != nil {
 		return err
 	}
 	slices.Reverse(names)
-	// The first look does not rely on the summary while it has budget, so it notices objects that were deleted.
+	// The first scan does not rely on the summary while it has budget left, so that it notices deleted objects.
 	first, summarized := a.hours == nil, ""
 	if len(names) > 1 {
 		if a.summary, err = loadSummary(ctx, a.bucket, a.clusterID); err != nil {
@@ -136,7 +137,7 @@ func (a *archive) readBackwards(ctx context.Context, hours []*hour, newest *Mani
 	return "", nil
 }
 
-// hasAllPartitions reports whether the objects that were read have a part of every partition of a backup.
+// hasAllPartitions reports whether the objects read so far include a log part for every partition of m.
 func hasAllPartitions(hours []*hour, m *Manifest) bool {
 	division := m.Division()
 	for p := range uint32(len(m.Partitions)) {
@@ -147,10 +148,10 @@ func hasAllPartitions(hours []*hour, m *Manifest) bool {
 	return true
 }
 
-// combine computes the covers. skipped means that some objects are neither read nor summarized.
+// combine computes a.exact and a.estimated. skipped means that some objects were neither read nor summarized.
 func (a *archive) combine(skipped bool) {
 	a.exact, a.estimated = newCover(), newCover()
-	recent := newCover() // without what an earlier look has read before the skipped objects
+	recent := newCover() // excludes hours older than the skipped objects that an earlier scan read
 	for _, h := range a.hours {
 		if a.exact.addAll(h.cover); h.name >= a.unread {
 			recent.addAll(h.cover)
@@ -165,7 +166,8 @@ func (a *archive) combine(skipped bool) {
 	a.estimated.addAll(a.exact)
 }
 
-// after returns up to when the log follows a backup, and whether it ends at a gap that only another backup can close.
+// restorableTo returns the time up to which the log extends a backup, and whether it ends at a gap that requires a new
+// backup.
 func (a *archive) after(m *Manifest) (through cluster.Millis, gap bool) {
 	if firstHour(m.Taken) > a.unread {
 		return a.exact.after(m)
@@ -173,7 +175,7 @@ func (a *archive) after(m *Manifest) (through cluster.Millis, gap bool) {
 	return a.estimated.after(m)
 }
 
-// bytesAfter returns about how much log was archived after a time.
+// bytesAfter returns the approximate size of the log archived after t.
 func (a *archive) bytesAfter(t cluster.Millis) (size int64) {
 	sizes := map[string]int64{}
 	if a.summary != nil {
@@ -191,11 +193,11 @@ func (a *archive) bytesAfter(t cluster.Millis) (size int64) {
 	return size
 }
 
-// Shipped returns the newest entry of each partition that is in the place, as the newest objects of all
-// nodes say. Partitions of which nobody has shipped anything lately are not in it.
+// LastArchived returns the latest archived log part of each partition, according to the newest object of each node.
+// Partitions with nothing archived in the last few minutes are omitted.
 func Shipped(ctx context.Context, b bucket.Bucket, clusterID string, now time.Time) (map[uint32]LogPart, error) {
 	newest := map[string]string{} // object by node
-	for minutes := range 3 {      // a node ships once a minute at least
+	for minutes := range 3 {      // a node archives at least once a minute
 		prefix := logFolder(clusterID) + now.Add(-time.Duration(minutes)*time.Minute).UTC().Format(minuteLayout)
 		err := b.List(ctx, prefix, func(o bucket.Object) error {
 			node := o.Name[strings.LastIndexByte(o.Name, '-')+1:]

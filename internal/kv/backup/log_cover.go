@@ -10,8 +10,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// cover says which entries are in the place: for each partition, stretches of its log, in order,
-// with holes between them. made are the partitions that they tell to split from others, and when.
+// coverage records which log entries are archived. ranges holds each partition's sorted, non-adjacent index ranges.
+// splitAt holds the creation time of each partition that those entries split off.
 type cover struct {
 	stretches map[uint32][]stretch
 	made      map[uint32]cluster.Millis
@@ -24,7 +24,7 @@ type stretch struct {
 	through     cluster.Millis // see LogPart
 }
 
-// add takes note of a part.
+// add records a log part.
 func (c cover) add(p LogPart) {
 	c.join(p.Partition, stretch{p.First, p.Last, p.Through})
 	for _, m := range p.Made {
@@ -32,7 +32,7 @@ func (c cover) add(p LogPart) {
 	}
 }
 
-// join puts a stretch beside others and unites those that touch.
+// addRange inserts a range, merging it with those that it overlaps or touches.
 func (c cover) join(partition uint32, s stretch) {
 	var apart []stretch
 	for _, other := range c.stretches[partition] {
@@ -46,7 +46,7 @@ func (c cover) join(partition uint32, s stretch) {
 	c.stretches[partition] = slices.Insert(apart, i, s)
 }
 
-// addAll takes over what another cover has.
+// addAll merges other into c.
 func (c cover) addAll(other cover) {
 	for partition, stretches := range other.stretches {
 		for _, s := range stretches {
@@ -56,7 +56,7 @@ func (c cover) addAll(other cover) {
 	maps.Copy(c.made, other.made)
 }
 
-// bridgeTo assumes that each partition's log continues without a gap from the end of c to the start of a later cover.
+// bridgeTo assumes that each partition's log has no gap between the end of c and the start of later.
 func (c cover) bridgeTo(later cover) {
 	for partition, stretches := range later.stretches {
 		bridge := stretch{last: max(stretches[0].first, 1) - 1}
@@ -72,8 +72,8 @@ func (c cover) bridgeTo(later cover) {
 	}
 }
 
-// from returns how far the log of a partition goes on after an entry without a hole: its last entry
-// and the moment before which it has everything. hole tells whether there are entries behind one.
+// contiguousFrom follows a partition's log from index up to the first gap. It returns the last index reached and the
+// time up to which the log is complete. gap reports whether more entries exist beyond a gap.
 func (c cover) from(partition uint32, index uint64, taken cluster.Millis) (last uint64, through cluster.Millis, hole bool) {
 	last, through = index, taken
 	for _, s := range c.stretches[partition] {
@@ -85,7 +85,8 @@ func (c cover) from(partition uint32, index uint64, taken cluster.Millis) (last 
 	return last, through, false
 }
 
-// goesOn is from for a partition that a backup has, or that was split from one since. exists is false if neither is so.
+// partitionReach is contiguousFrom for a partition that is in the backup or was split off later. exists is false for
+// any other partition.
 func (c cover) goesOn(m *Manifest, d *ring.Division, partition uint32) (through cluster.Millis, hole, exists bool) {
 	if int(partition) < len(m.Partitions) && d.Exists(partition) {
 		_, through, hole = c.from(partition, m.Partitions[partition].Index, m.Taken)
@@ -98,8 +99,8 @@ func (c cover) goesOn(m *Manifest, d *ring.Division, partition uint32) (through 
 	return through, hole, exists
 }
 
-// after returns until when everything can be restored that was written after a backup, and whether
-// there is a hole that only another backup can mend.
+// restorableTo returns the latest time to which all partitions of a backup can be recovered, and whether the log has a
+// gap that requires a new backup.
 func (c cover) after(m *Manifest) (through cluster.Millis, hole bool) {
 	partitions, d := map[uint32]bool{}, m.Division()
 	for p := range m.Partitions {

@@ -15,16 +15,16 @@ import (
 )
 
 const (
-	// lateMillis is how much the time in an object's name may differ from its entries' times: clocks differ, and a new leader
-	// archives entries again.
+	// maxSkewMillis bounds the difference between the time in an object's name and the times of its entries. They
+	// differ because of clock skew, and because a new leader archives entries again.
 	lateMillis cluster.Millis = 10 * 60_000
-	// settled is the age at which an hour of the archive gets no more objects.
+	// sealAge is the age after which an hour of the archive receives no more objects.
 	settled = 2 * time.Hour
-	// readers is the number of concurrent requests for listings and small reads, and downloads that for whole objects.
+	// Concurrency limits: the first is for listings and small reads, the second for whole objects.
 	readers, downloads = 32, 16
 )
 
-// logPrefix returns how the names of the log objects that were written at a time begin.
+// logPrefix returns the name prefix of the log objects written at t.
 func logPrefix(clusterID string, t cluster.Millis) string {
 	return logFolder(clusterID) + timeOf(t).UTC().Format(momentLayout)
 }
@@ -54,21 +54,21 @@ func isSettled(hour string) bool {
 	return err == nil && time.Since(began) > settled
 }
 
-// hour is a directory of the archive, and what the objects that were read so far cover.
+// hourDir is one hour's directory of the archive, with the coverage of the objects read so far.
 type hour struct {
 	name    string
 	objects map[string]int64 // sizes by name
-	final   bool             // the listing cannot change any more, except by merging
+	final   bool             // the listing can change only by merging
 
-	mu    sync.Mutex // guards the rest while objects are read
+	mu    sync.Mutex // guards the fields below during concurrent reads
 	read  map[string]bool
 	cover cover
-	stale bool // a listed object is gone
+	stale bool // a listed object no longer exists
 }
 
 func newHour(name string) *hour { return &hour{name: name, read: map[string]bool{}, cover: newCover()} }
 
-// list updates the listing. If an object is gone or has changed, what was read is discarded.
+// list updates the listing. If an object that was read has been deleted or changed, the coverage is reset.
 func (h *hour) list(ctx context.Context, b bucket.Bucket, clusterID string) error {
 	if h.final && !h.stale {
 		return nil
@@ -95,7 +95,7 @@ func (h *hour) unread() []string {
 	return names
 }
 
-// readIndex adds what an object covers. A damaged one covers nothing.
+// readIndex adds an object's parts to the coverage. A damaged object adds nothing.
 func (h *hour) readIndex(ctx context.Context, b bucket.Bucket, object string) error {
 	index, r, err := openLog(ctx, b, object)
 	if err == nil {
@@ -124,7 +124,7 @@ func (h *hour) bytesAfter(first string) (size int64) {
 	return size
 }
 
-// concurrently calls do for each item, up to readers at a time, and stops at the first error.
+// concurrently calls do for each item, at most maxConcurrentReads at a time, and stops at the first error.
 func concurrently[T any](ctx context.Context, items []T, do func(ctx context.Context, i int, item T) error) error {
 	work, ctx := errgroup.WithContext(ctx)
 	work.SetLimit(readers)

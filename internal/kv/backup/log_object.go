@@ -18,30 +18,30 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// The archived log lies in objects that are called after the time when they were written and who
-// wrote them, in a folder for each hour:
+// The archived log is stored in one directory per hour. Objects are named after their creation time and the node that
+// wrote them:
 //
 //	CLUSTERID/log/2026-12-23T14/03-22.123-NODE.log
 //
-// An object has a part for each partition that the node led, little endian:
+// An object has one part for each partition that the node led. Integers are little-endian:
 //
 //	+----------+--------+--------+--------+-------+---------+---------+
 //	| RKVTRAIL | format | length | crc32c | index | entries | entries | ...
 //	+----------+--------+--------+--------+-------+---------+---------+
 //
-// format, length and crc32c are 4 bytes; the last two are of the index, a logIndex as JSON. The
-// entries of each part are packed with zstd:
+// format, length and crc32c are 4 bytes each. length and crc32c describe the index, which is a JSON-encoded logIndex.
+// The entries of each part are compressed with zstd:
 //
 //	+-------+--------+-------+
 //	| index | length | batch | ...     index and length are unsigned varints
 //	+-------+--------+-------+
 //
-// Entries without commands are left out, so indexes may jump within a part.
+// Entries without commands are omitted, so indexes within a part need not be consecutive.
 const (
 	logMagic  = "RKVTRAIL"
 	logFormat = 1
 	logHeader = 20
-	// largestIndex is far more than one of 16384 partitions needs.
+	// maxIndexSize is far larger than the index for 16384 partitions.
 	largestIndex = 16 << 20
 
 	hourLayout   = "2006-01-02T15"
@@ -50,56 +50,56 @@ const (
 	logSuffix    = ".log"
 )
 
-// logIndex says what is in an object. Its field tags are a format.
+// logIndex lists the contents of a log object. Its JSON tags are part of the stored format.
 type logIndex struct {
-	Version string    `json:"version"` // of the build that wrote it
+	Version string    `json:"version"` // version of the binary that wrote it
 	Parts   []LogPart `json:"parts"`
 }
 
-// LogPart is a stretch of a partition's log.
+// LogPart describes a contiguous range of a partition's log.
 type LogPart struct {
 	Partition uint32 `json:"partition"`
-	// First and Last are the entries that it covers. There are none if First is above Last.
+	// First and Last are inclusive entry indexes. The part is empty if First > Last.
 	First uint64 `json:"first"`
 	Last  uint64 `json:"last"`
-	// Term is that of the entry Last. Entries of a lower term give way to those of a higher one: a
-	// log that is not synced at once can lose its end, and go on with others.
+	// Term is the term of entry Last. Entries of a higher term supersede those of a lower one, because a log that is
+	// not synced on every write can lose its tail and continue with different entries.
 	Term uint64 `json:"term"`
-	// Through is a moment: whatever was acknowledged before it is in the log up to Last.
+	// Through is a time such that every write acknowledged before it has an index of at most Last.
 	Through cluster.Millis `json:"through"`
-	Size    int64          `json:"size"` // of the entries, packed
-	// Made are the partitions that its entries have split from this one.
+	Size    int64          `json:"size"` // compressed size of the entries
+	// Made lists the partitions that these entries split off.
 	Made []Made `json:"made,omitempty"`
 }
 
-// Made is a partition that has come to be by a split. Its log begins behind the first entry.
+// SplitChild is a partition created by a split. Its log starts after initialIndex.
 type Made struct {
 	Partition uint32         `json:"partition"`
 	At        cluster.Millis `json:"at"`
 }
 
-// beforeLog is the index of the entry with which a partition begins, and which is in no log.
+// initialIndex is the index of a new partition's initial state. No log contains an entry for it.
 const beforeLog = 1
 
 func logFolder(clusterID string) string { return clusterID + "/log/" }
 
-// Shipment is a log object in the making. Begin, Add and End follow each other for each partition.
+// LogBuilder builds a log object. For each partition, call Begin, then Add for each entry, then End.
 type Shipment struct {
 	parts  []LogPart
 	packed bytes.Buffer
 	packer *zstd.Encoder
-	begun  int // where the part begins in packed
+	begun  int // offset of the current part in compressed
 	newest cluster.Millis
 	size   int
 }
 
-// NewShipment returns an empty one.
+// NewLogBuilder returns an empty LogBuilder.
 func NewShipment() (*Shipment, error) {
 	packer, err := newPacker(nil)
 	return &Shipment{packer: packer}, err
 }
 
-// Begin starts the part of a partition with the entry first.
+// Begin starts a partition's part at index first.
 func (s *Shipment) Begin(partition uint32, first uint64) {
 	s.parts = append(s.parts, LogPart{Partition: partition, First: first})
 	s.begun, s.newest = s.packed.Len(), 0
@@ -126,29 +126,29 @@ func (s *Shipment) Add(index uint64, batch []byte) error {
 	return err
 }
 
-// End ends a part with the entry last, which has a term. through is the leader's word (see LogPart), or 0 if there are
-// more entries that are not in the shipment.
+// End finishes the current part at the given index and term. through is the leader's value for LogPart.Through, or 0 if
+// the log has further entries that were not added.
 func (s *Shipment) End(last, term uint64, through cluster.Millis) error {
 	p := &s.parts[len(s.parts)-1]
 	p.Last, p.Term, p.Through = last, term, through
-	if s.newest == 0 { // no entries: then nothing is written, not even an empty frame
+	if s.newest == 0 { // without entries, not even an empty zstd frame is written
 		return nil
 	}
 	if through == 0 {
-		p.Through = s.newest - 1 // times do not go back within a partition, but may stand still
+		p.Through = s.newest - 1 // a partition's timestamps never decrease, but may repeat
 	}
 	err := s.packer.Close()
 	p.Size = int64(s.packed.Len() - s.begun)
 	return err
 }
 
-// Size returns how many bytes of entries there are in it, unpacked.
+// Size returns the uncompressed size of the entries in bytes.
 func (s *Shipment) Size() int { return s.size }
 
-// Parts returns what it has.
+// Parts returns the parts added so far.
 func (s *Shipment) Parts() []LogPart { return s.parts }
 
-// Put writes the object, which node has made now.
+// Put uploads the object under a name derived from node and now.
 func (s *Shipment) Put(ctx context.Context, b bucket.Bucket, clusterID, node, version string, now time.Time) error {
 	return putLog(ctx, b, logName(clusterID, node, now), logIndex{Version: version, Parts: s.parts}, &s.packed)
 }
@@ -169,7 +169,7 @@ func putLog(ctx context.Context, b bucket.Bucket, name string, index logIndex, e
 	return b.Put(ctx, name, io.MultiReader(bytes.NewReader(append(head, content...)), entries))
 }
 
-// openLog returns what is in a log object, and its entries. It must be closed.
+// openLog returns a log object's index and a reader for its entries, which the caller must close.
 func openLog(ctx context.Context, b bucket.Bucket, name string) (*logIndex, io.ReadCloser, error) {
 	r, err := b.Get(ctx, name)
 	if err != nil {
@@ -210,7 +210,7 @@ func readIndex(r io.Reader) (*logIndex, error) {
 	return index, nil
 }
 
-// notWritten tells an object that is too short from one that cannot be read now.
+// truncatedAsBadLog maps a premature EOF to errBadLog, to distinguish a truncated object from a transient read error.
 func notWritten(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return errBadLog
@@ -218,8 +218,8 @@ func notWritten(err error) error {
 	return err
 }
 
-// hourOf returns the folder's name of the hour that a moment is in.
+// hourOf returns the name of the hour directory for t.
 func hourOf(t cluster.Millis) string { return time.UnixMilli(int64(t)).UTC().Format(hourLayout) }
 
-// mergedSuffix ends the names of objects that were put together from others.
+// mergedSuffix is the name suffix of objects produced by merging.
 const mergedSuffix = "-merged" + logSuffix

@@ -16,10 +16,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// replayPlan is what a replay does besides applying the log up to the recovery point.
+// replayPlan holds the adjustments to a plain replay of the log up to the recovery point.
 type replayPlan struct {
 	resolution
-	// outcomes are transactions whose outcome is wanted. The replay sets those to true that it commits.
+	// outcomes holds the transactions whose outcome the caller needs. The replay sets those that commit to true.
 	outcomes map[uint64]bool
 }
 
@@ -66,7 +66,7 @@ func (t *trail) replayFrom(s *store.Store, plan *replayPlan, partition uint32, i
 	return nil
 }
 
-// join gives a store back what went to another one by a split.
+// mergeChild copies the keys of a split-off child back into its parent's store.
 func join(s, half *store.Store) error {
 	state := stream(half)
 	defer state.Close()
@@ -110,8 +110,8 @@ func (t *trail) replayParts(r *replay) error {
 	return nil
 }
 
-// validThrough returns up to which entry the parts of each term count: not beyond where one of a
-// higher term begins.
+// validThrough returns, for each term, the last index at which its parts are valid: the one before the first part of
+// any higher term.
 func validThrough(parts []trailPart) map[uint64]uint64 {
 	begins := map[uint64]uint64{}
 	for _, p := range parts {
@@ -135,16 +135,16 @@ type replay struct {
 	args     [][]byte
 	batch    []byte
 	applied  uint64
-	last     uint64 // entries above it are left out
+	last     uint64 // later entries are skipped
 	until    int64
 	end      uint64          // if not 0, the log ends before this entry
 	outcomes map[uint64]bool // see replayPlan
-	ended    bool            // the next batch is of a later time
-	slots    ring.Range      // that the partition has now
+	ended    bool            // the replay has reached the recovery point or end
+	slots    ring.Range      // the partition's current slots
 	halves   []half
 }
 
-// half is what went to another partition by a split.
+// splitChild is a partition that was split off during the replay.
 type half struct {
 	partition uint32
 	at        cluster.Millis
@@ -152,7 +152,7 @@ type half struct {
 	store     *store.Store
 }
 
-// split does what replica.Replica does when a partition is split.
+// split applies a partition split in the same way as a replica.
 func (r *replay) split(s *command.SplitOff, at int64) {
 	lower, upper := r.slots.Halves()
 	r.halves = append(r.halves, half{s.Into, cluster.Millis(at), upper, r.context.Store.Split(lower, upper, s.Into)})
@@ -164,7 +164,7 @@ func (r *replay) part(packed io.Reader) error {
 	return eachEntry(packed, func(index uint64, batch []byte) (bool, error) {
 		switch {
 		case index <= r.applied:
-			return true, nil // another node has shipped it as well
+			return true, nil // also archived by another node
 		case index > r.last:
 			return false, nil
 		case r.end != 0 && index >= r.end:
@@ -196,7 +196,7 @@ func (r *replay) finish(batches [][]byte) error {
 	return nil
 }
 
-// noteOutcome records that a transaction is committed, if a command has just done that and the outcome is wanted.
+// recordOutcome updates r.outcomes if the command just applied committed one of its transactions.
 func (r *replay) noteOutcome(args [][]byte) {
 	if len(r.outcomes) == 0 || len(args) < 2 || len(args[1]) != 8 {
 		return
@@ -208,7 +208,7 @@ func (r *replay) noteOutcome(args [][]byte) {
 	}
 }
 
-// apply executes the batch, unless it is of a later time.
+// apply executes r.batch, unless it is later than the recovery point.
 func (r *replay) apply() error {
 	batch, err := command.DecodeBatch(r.batch)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs/golden"
 )
 
-// TestAPartitionThatWasSplitAfterABackupComesBackWhole, as soon as the log of the new one is there, too.
+// A partition that splits after a backup is restored completely once the child's log is archived too.
 func TestAPartitionThatWasSplitAfterABackupComesBackWhole(t *testing.T) {
 	h := newHistory(t, openFolder(t, t.TempDir()))
 	h.backUp("first")
@@ -62,7 +62,7 @@ func set(key, value string) [][]byte { return [][]byte{[]byte("SET"), []byte(key
 
 func second(n int) time.Time { return day.Add(time.Duration(n) * time.Second) }
 
-// shipEntries archives what a partition wrote, a second each.
+// archiveEntries archives the given entries of a partition, with timestamps one second apart.
 func (h *history) shipEntries(partition uint32, first uint64, began int, entries ...[][]byte) {
 	s, err := NewShipment()
 	require.NoError(h.t, err)

@@ -12,17 +12,17 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// summary records what the settled hours of an archive cover, so that they need not be read again. Without gaps in the log it
-// has one range for each partition. It is only a cache: a missing or unreadable one is rebuilt.
+// summary records the coverage of an archive's sealed hours, so that they need not be read again. If the log has no
+// gaps, it has one range per partition. It is only a cache: a missing or unreadable summary is rebuilt.
 type summary struct {
-	through string           // the last hour that is included; "": none
+	through string           // the last hour included, or ""
 	sizes   map[string]int64 // bytes by hour
 	cover   cover
 }
 
 const summaryFormat = 1
 
-// storedSummary is a summary as JSON. Its field tags are a format.
+// storedSummary is the JSON form of a summary. Its tags are part of the stored format.
 type storedSummary struct {
 	Format  int              `json:"format"`
 	Through string           `json:"through"`

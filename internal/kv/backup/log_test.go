@@ -21,7 +21,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs/golden"
 )
 
-// history is a cluster of two partitions that writes, is backed up and ships its log.
+// testCluster simulates a two-partition cluster that takes writes, is backed up, and archives its log.
 type history struct {
 	t       *testing.T
 	place   bucket.Bucket
@@ -29,7 +29,7 @@ type history struct {
 	now     time.Time
 	term    uint64
 	live    [2]*replay
-	batches [2][][]byte // entry i+1; nil is one without commands
+	batches [2][][]byte // element i is entry i+1; nil for an entry without commands
 	hashes  [2]map[cluster.Millis]uint64
 }
 
@@ -42,13 +42,13 @@ func newHistory(t *testing.T, place bucket.Bucket) *history {
 	return h
 }
 
-// write lets time pass in steps of a second, with a batch for each partition in most.
+// write advances time one second at a time, and usually writes a batch to each partition.
 func (h *history) write(seconds int) {
 	for range seconds {
 		h.now = h.now.Add(time.Second)
 		for i, r := range h.live {
 			if h.random.IntN(5) == 0 {
-				h.batches[i] = append(h.batches[i], nil) // a new leader, or other members
+				h.batches[i] = append(h.batches[i], nil) // a leader or membership change
 				continue
 			}
 			batch := command.AppendBatchHeader(nil, 1, uint64(len(h.batches[i])), h.now.UnixMilli())
@@ -81,7 +81,7 @@ func (h *history) anyWrite() [][]byte {
 	return args
 }
 
-// backUp makes a backup of now.
+// backUp takes a backup at the current time.
 func (h *history) backUp(name string) *Manifest {
 	m := &Manifest{Format: Format, Name: name, ClusterID: clusterA, Attempt: "1", Taken: at(h.now), Partitions: make([]Partition, 2)}
 	for i, r := range h.live {
@@ -98,7 +98,8 @@ func (h *history) backUp(name string) *Manifest {
 	return m
 }
 
-// ship archives, as an object of a node that may write one at a time, the entries from first to last of a partition; last 0: to the newest, with a claim.
+// archive writes entries first through last of a partition as one log object from node. If last is 0, it archives up to
+// the newest entry and sets Through.
 func (h *history) ship(node string, partition int, first, last uint64) {
 	s, err := NewShipment()
 	require.NoError(h.t, err)
@@ -123,7 +124,7 @@ func (h *history) list() (*Shelf, []cluster.Backup) {
 	return shelf, backups
 }
 
-// hashAt returns what a partition's hash was at a moment.
+// hashAt returns a partition's hash at the given time.
 func (h *history) hashAt(partition int, moment cluster.Millis) uint64 {
 	for ; moment >= at(day); moment-- {
 		if hash, there := h.hashes[partition][moment]; there {
@@ -152,12 +153,12 @@ func TestEveryMomentComesBack(t *testing.T) {
 	h.write(20)
 	first := h.backUp("first")
 	h.write(30)
-	h.ship("n1", 0, 1, 0) // more than the backup lacks
+	h.ship("n1", 0, 1, 0) // overlaps the backup
 	h.ship("n2", 1, first.Partitions[1].Index+1, 40)
 	h.write(10)
 	from := uint64(len(h.batches[0]) - 9)
 	h.ship("n1", 0, from, 0)
-	h.ship("n3", 1, 35, 0) // another leader, which did not see all that was shipped
+	h.ship("n3", 1, 35, 0) // a new leader that archives some entries again
 	end := at(h.now)
 
 	_, backups := h.list()
@@ -255,8 +256,8 @@ func TestOldLogIsJoinedAndThenDeleted(t *testing.T) {
 	require.Zero(t, count())
 }
 
-// A cluster that does not sync at once can lose the end of its log with the power, and go on with other
-// entries of the same indexes.
+// A cluster that does not sync every write can lose the tail of its log in a power failure, and then write different
+// entries at the same indexes.
 func TestEntriesThatWereLostGiveWayToThoseAfterThem(t *testing.T) {
 	h := newHistory(t, openFolder(t, t.TempDir()))
 	h.backUp("first")

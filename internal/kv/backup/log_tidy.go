@@ -20,23 +20,23 @@ import (
 )
 
 const (
-	// smallLog is below which size an object is worth joining with others. Busy nodes write larger ones.
+	// mergeThreshold is the size below which objects are merged. Busy nodes write larger ones.
 	smallLog = 1 << 20
-	// mergedLog is about how large the result gets. It is put together in memory.
+	// targetMergedSize is the approximate size of a merged object, which is assembled in memory.
 	mergedLog = 32 << 20
 )
 
-// saveSummaryEvery is how often the summary is saved while many hours are added to it.
+// summarySaveInterval is how often the summary is saved while many hours are being added.
 const saveSummaryEvery = 30 * time.Second
 
-// tidier maintains the archive of a cluster. Its work can take hours, and nothing else waits for it.
+// compactor compacts the archived log of a cluster. This can take hours, and blocks nothing else.
 type tidier struct {
 	bucket    bucket.Bucket
 	clusterID string
 }
 
-// tidy deletes the hours that no backup from oldest on needs. Then it merges and summarizes those that have settled since the
-// last time.
+// compact deletes the hours that no backup taken at or after oldest needs. It then merges and summarizes the hours
+// sealed since the last run.
 func (a tidier) tidy(ctx context.Context, oldest cluster.Millis) error {
 	hours, err := a.bucket.Folders(ctx, logFolder(a.clusterID))
 	if err != nil {
@@ -85,7 +85,8 @@ func (a tidier) summarize(ctx context.Context, hours []string) error {
 	return nil
 }
 
-// settle merges the small objects of an hour, of which three nodes write a thousand, and reads what the result covers.
+// compactHour merges the small objects of an hour (about a thousand for three nodes) and reads the coverage of the
+// result.
 func (a tidier) settle(ctx context.Context, name string) (*hour, error) {
 	h := newHour(name)
 	if err := h.list(ctx, a.bucket, a.clusterID); err != nil {
@@ -93,7 +94,7 @@ func (a tidier) settle(ctx context.Context, name string) (*hour, error) {
 	}
 	for _, group := range h.groups() {
 		h.stale = true
-		// A damaged object stays as it is: most of it may be usable.
+		// Leave a damaged object in place: most of it may be usable.
 		if err := a.mergeGroup(ctx, group); err != nil && !errors.Is(err, errBadLog) {
 			return nil, err
 		}
@@ -108,7 +109,7 @@ func (a tidier) settle(ctx context.Context, name string) (*hour, error) {
 	return h, err
 }
 
-// groups returns which objects are worth joining.
+// mergeGroups returns the groups of objects to merge.
 func (h *hour) groups() [][]string {
 	var groups [][]string
 	var group []string
@@ -133,8 +134,7 @@ func (h *hour) groups() [][]string {
 	return groups
 }
 
-// mergeGroup writes one object in place of several. If it ends in between, some entries are there
-// twice, which does no harm.
+// mergeGroup replaces several objects with one. If it is interrupted, some entries are stored twice, which is harmless.
 func (a tidier) mergeGroup(ctx context.Context, names []string) error {
 	parts, version, err := a.readAll(ctx, names)
 	if err != nil {
@@ -149,7 +149,7 @@ func (a tidier) mergeGroup(ctx context.Context, names []string) error {
 	return a.deleteAll(ctx, slices.DeleteFunc(names, func(name string) bool { return name == to }))
 }
 
-// deleteAll deletes objects, some at a time.
+// deleteAll deletes objects concurrently.
 func (a tidier) deleteAll(ctx context.Context, names []string) error {
 	work, ctx := errgroup.WithContext(ctx)
 	work.SetLimit(downloads)
@@ -159,7 +159,7 @@ func (a tidier) deleteAll(ctx context.Context, names []string) error {
 	return work.Wait()
 }
 
-// readAll returns what is in objects, in any order, and the latest version that wrote one.
+// readAll returns the parts of the named objects in unspecified order, and the highest version that wrote any of them.
 func (a tidier) readAll(ctx context.Context, names []string) (parts []packedPart, version string, err error) {
 	var mu sync.Mutex
 	work, ctx := errgroup.WithContext(ctx)
@@ -193,13 +193,13 @@ func (a tidier) readParts(ctx context.Context, name string) (parts []packedPart,
 	return parts, index.Version, nil
 }
 
-// packedPart is a part with its entries.
+// compressedPart is a log part with its compressed entries.
 type packedPart struct {
 	LogPart
 	entries []byte
 }
 
-// joinParts makes one part of those that follow each other in a partition's log and have one term.
+// joinParts concatenates consecutive parts of the same partition and term.
 func joinParts(parts []packedPart) ([]LogPart, io.Reader) {
 	slices.SortStableFunc(parts, func(a, b packedPart) int {
 		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Term, b.Term), cmp.Compare(a.First, b.First))
@@ -219,7 +219,7 @@ func joinParts(parts []packedPart) ([]LogPart, io.Reader) {
 	return joined, io.MultiReader(entries...)
 }
 
-// goesOnWith tells whether two parts are one stretch of a log.
+// isContinuedBy reports whether next extends p without a gap, in the same partition and term.
 func (p *LogPart) goesOnWith(next LogPart) bool {
 	return p.Partition == next.Partition && p.Term == next.Term && next.First <= p.Last+1
 }

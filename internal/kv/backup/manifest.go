@@ -1,11 +1,11 @@
-// Package backup knows how the backups of a cluster lie in their place, makes them, and reads
-// them back.
+// Package backup creates, verifies and restores cluster backups, and implements point-in-time recovery from the
+// archived log. A backup location has this layout:
 //
-//	CLUSTERID/backups/NAME/manifest.json             written last: what has none is no backup
-//	CLUSTERID/backups/NAME/ATTEMPT/00007.state.zst   the state of partition 7 at the cut
-//	CLUSTERID/backups/NAME/verified.json             when it was last read back, and what was wrong
+//	CLUSTERID/backups/NAME/manifest.json             written last; a backup without it is incomplete
+//	CLUSTERID/backups/NAME/ATTEMPT/00007.state.zst   the snapshot of partition 7
+//	CLUSTERID/backups/NAME/verified.json             time and result of the last verification
 //	CLUSTERID/log/HOUR/...                           the archived log: see log_object.go
-//	CLUSTERID/log-summary.json                       what its settled hours cover: see log_summary.go
+//	CLUSTERID/log-summary.json                       coverage of the sealed hours: see log_summary.go
 package backup
 
 import (
@@ -21,57 +21,56 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Format is the newest format of backups. A later one is refused by name. Those of clusters whose partitions were
-// never split have format 1.
+// Format is the newest supported backup format. Later formats are rejected with an explicit error. Backups of clusters
+// that never split a partition use format 1.
 const Format = 2
 
-// Manifest says what a backup is made of. Its field tags are a format: fields may be added,
-// never renamed or given another meaning.
+// Manifest describes the contents of a backup. Its JSON tags are part of the stored format: fields may be added, but
+// never renamed or redefined.
 type Manifest struct {
 	Format    int    `json:"format"`
 	Name      string `json:"name"`
 	ClusterID string `json:"clusterID"`
-	Version   string `json:"version"` // of the build that made it
+	Version   string `json:"version"` // version of the binary that wrote it
 	// Identity and Spec come from the cluster's backup settings; earlier releases did not record them.
 	Identity cluster.Identity `json:"identity,omitzero"`
 	Spec     string           `json:"spec,omitempty"`
-	// RestoredFrom is the ID of the cluster whose backup this cluster started with.
+	// RestoredFrom is the ID of the cluster from whose backup this cluster was restored.
 	RestoredFrom string `json:"restoredFrom,omitempty"`
-	// Attempt is where the states are. Several may have tried to make this backup, and the
-	// manifest, which only one of them could save, says whose it is.
+	// Attempt is the directory that holds the snapshots. A backup may be attempted several times, but only one attempt
+	// can save the manifest.
 	Attempt string `json:"attempt"`
-	// Taken is when all partitions stood still. Whatever was acknowledged before is in the
-	// backup; what was written after that is not.
+	// Taken is a time at which writes to all partitions were paused. The backup contains every write acknowledged
+	// before it, and no later write.
 	Taken cluster.Millis `json:"taken"`
-	// BatchFormat is that of the cluster: a build must know it to go on from here.
+	// BatchFormat is the cluster's log format, which a binary must support to restore the backup.
 	BatchFormat int `json:"batchFormat"`
-	// Databases says which databases of the cluster are whole.
+	// Databases records which databases are single-partition.
 	Databases ring.Layout `json:"databases,omitempty"`
-	// Partitions has one for each of the cluster, by number.
+	// Partitions is indexed by partition number.
 	Partitions []Partition `json:"partitions"`
-	// Splits made the last ones of them.
+	// Splits lists the splits that created the last len(Splits) partitions.
 	Splits []ring.Split `json:"splits,omitempty"`
 }
 
-// Division returns which of the partitions had which slots.
+// Division returns the assignment of slots to partitions at the time of the backup.
 func (m *Manifest) Division() *ring.Division {
 	return ring.Divide(len(m.Partitions)-len(m.Splits), m.Splits)
 }
 
-// Partition is the state of one partition at the cut.
+// Partition describes the snapshot of one partition.
 type Partition struct {
-	// Index and Term are of the last entry of the partition's log that is in the state, and
-	// Newest is the time of the newest batch in it.
+	// Index and Term identify the last log entry in the snapshot. Newest is the timestamp of its latest batch.
 	Index  uint64         `json:"index"`
 	Term   uint64         `json:"term"`
 	Newest cluster.Millis `json:"newest"`
-	// Revision is that of the store.
+	// Revision is the store's revision.
 	Revision uint64 `json:"revision"`
 	Keys     uint64 `json:"keys"`
 	Bytes    uint64 `json:"bytes"` // of keys and values
-	// Splits is how often the partition had been split.
+	// Splits is the number of times the partition had been split.
 	Splits int `json:"splits,omitempty"`
-	// Size and CRC are of the object, as it is stored (CRC-32C).
+	// Size and CRC are the length and CRC-32C of the stored object.
 	Size int64  `json:"size"`
 	CRC  uint32 `json:"crc"`
 }
@@ -79,23 +78,23 @@ type Partition struct {
 const (
 	manifestFile = "manifest.json"
 	verifiedFile = "verified.json"
-	// largestManifest is far more than one of 16384 partitions needs.
+	// maxManifestSize is far larger than the manifest for 16384 partitions.
 	largestManifest = 64 << 20
 )
 
-// folderOf returns where the objects of a backup are.
+// backupDir returns the name prefix of a backup's objects.
 func folderOf(clusterID, name string) string {
 	return fmt.Sprintf("%s/backups/%s/", clusterID, name)
 }
 
-// StateName returns where the state of a partition is.
+// SnapshotObjectName returns the object name of a partition's snapshot.
 func StateName(clusterID, name, attempt string, partition int) string {
 	return fmt.Sprintf("%s%s/%05d.state.zst", folderOf(clusterID, name), attempt, partition)
 }
 
 var goodName = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9_.-]{0,62}$`)
 
-// CheckName says whether a backup may have a name.
+// CheckName returns an error if name is not a valid backup name.
 func CheckName(name string) error {
 	if !goodName.MatchString(name) || name == "latest" {
 		return fmt.Errorf("invalid backup name %q: use up to 63 letters, digits, '-', '_' and '.'; the name must not start with '.' or "+
@@ -104,7 +103,7 @@ func CheckName(name string) error {
 	return nil
 }
 
-// Save makes a backup out of the states that are in the place already. It is the last step.
+// Save writes the manifest, which commits the backup. All snapshots must have been uploaded.
 func (m *Manifest) Save(ctx context.Context, b bucket.Bucket) error {
 	content, err := json.Marshal(m)
 	if err != nil {
@@ -120,8 +119,7 @@ func (m *Manifest) Save(ctx context.Context, b bucket.Bucket) error {
 	return err
 }
 
-// Load reads the manifest of a backup. What cannot be restored by this build is a
-// *cluster.BackupProblem.
+// Load reads the manifest of a backup. It returns a *cluster.BackupProblem if this version cannot restore the backup.
 func Load(ctx context.Context, b bucket.Bucket, clusterID, name string) (*Manifest, error) {
 	content, err := read(ctx, b, folderOf(clusterID, name)+manifestFile)
 	if errors.Is(err, bucket.ErrNotFound) {
@@ -137,7 +135,7 @@ func Load(ctx context.Context, b bucket.Bucket, clusterID, name string) (*Manife
 }
 
 func parseManifest(content []byte, clusterID, name string) (*Manifest, error) {
-	// A later format may have other types in its fields, so these come first.
+	// Check the format first, because a later one may change the types of other fields.
 	var head struct {
 		Format  int    `json:"format"`
 		Version string `json:"version"`

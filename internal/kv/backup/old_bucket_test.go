@@ -26,20 +26,20 @@ import (
 const (
 	requestLatency = 50 * time.Millisecond
 	pageSize       = 1000
-	oldPartitions  = 3 // that have a node each; a fourth shares one
+	oldPartitions  = 3 // partitions with a node each; a fourth shares a node
 )
 
-// oldBucket is a slow bucket with weeks of backups and log, which it generates on demand. Three nodes archive an object of 2 MiB
-// each at every interval. Use it inside synctest, where latency takes no real time.
+// largeBucket is a slow bucket with weeks of backups and log, which it generates on demand. Three nodes each archive a
+// 2 MiB object at every interval. Use it inside synctest, where latency takes no real time.
 type oldBucket struct {
 	began, ended time.Time
 	interval     time.Duration
-	lost         func(written time.Time, node int) bool // nil: no object is
+	lost         func(written time.Time, node int) bool // nil if no object is lost
 	logFails     atomic.Bool
 	requests     atomic.Int64
 
 	mu     sync.Mutex
-	stored map[string][]byte // all but the log
+	stored map[string][]byte // all objects except the log
 }
 
 func newOldBucket(t *testing.T, days int, logEvery, backupEvery time.Duration) *oldBucket {
@@ -58,7 +58,7 @@ func newOldBucket(t *testing.T, days int, logEvery, backupEvery time.Duration) *
 	return b
 }
 
-// index is the last log entry at a time.
+// index returns the index of the last log entry at t.
 func (b *oldBucket) index(t time.Time) uint64 { return 10 + uint64(t.Sub(b.began)/b.interval) }
 
 func (b *oldBucket) request(ctx context.Context, name string, results int) error {
@@ -123,7 +123,7 @@ func (b *oldBucket) logObject(ctx context.Context, name string) (io.ReadCloser, 
 	return io.NopCloser(out.body), err
 }
 
-// capture keeps what is put.
+// capture is a bucket that records the content passed to Put.
 type capture struct {
 	bucket.Bucket
 	body io.Reader
@@ -192,7 +192,7 @@ func (b *oldBucket) findQuickly(t *testing.T, wish cluster.RestoreWish) *cluster
 	return found
 }
 
-// The archive is as an earlier release leaves it: without a summary.
+// The archive has no summary, as if an earlier release had written it.
 func TestFindingABackupInAMonthOfArchiveTakesFewRequests(t *testing.T) {
 	for name, every := range map[string][2]time.Duration{
 		"busy, hourly backups": {10 * time.Second, time.Hour},
@@ -234,7 +234,7 @@ func TestTheSummaryKnowsOldGaps(t *testing.T) {
 		b.lost = func(written time.Time, node int) bool { return written.Equal(gap) && node == 1 }
 		wish := cluster.RestoreWish{At: at(gap.Add(time.Hour))}
 
-		// Without a summary the search does not see the gap, and the restore does.
+		// Without a summary, the search misses the gap but the restore detects it.
 		_, m, err := Find(t.Context(), b, wish)
 		require.NoError(t, err)
 		_, err = fetchTrail(t.Context(), b, m, wish.At, t.TempDir(), []int{1})
@@ -309,7 +309,7 @@ func TestTheScheduleAndExpiryDoNotDependOnTheArchive(t *testing.T) {
 				require.Equal(t, at(b.ended), s.ArchivedTo)
 			}
 			cancel()
-			time.Sleep(time.Minute) // simulated: requests in flight end
+			time.Sleep(time.Minute) // simulated time; lets in-flight requests finish
 		})
 	}
 }

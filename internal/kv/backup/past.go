@@ -12,25 +12,25 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// Past is a cluster as it was at a moment, to be read a partition at a time: a backup, and the
-// archived log after it. It must be closed. Only one goroutine may use it.
+// PointInTime is the state of a cluster at a recovery point, read one partition at a time from a backup and the
+// archived log. It must be closed. It is not safe for concurrent use.
 type Past struct {
 	Manifest *Manifest
 	bucket   bucket.Bucket
-	until    cluster.Millis // 0: the backup alone
+	until    cluster.Millis // recovery point; 0 for the backup alone
 	dir      string
-	trail    *trail      // nil: it is fetched when it is wanted
-	resolved *resolution // shared by all partitions; nil: none has needed it yet
+	trail    *trail      // nil unless Fetch was called
+	resolved *resolution // shared by all partitions; computed on first use
 }
 
-// OpenPast returns what Find has found. The archived log is read into a file in dir, which may take as
-// much room there as the data itself.
+// OpenPointInTime opens the backup m, recovered up to until. The archived log is downloaded to a file in dir, which may
+// grow as large as the data itself.
 func OpenPast(b bucket.Bucket, m *Manifest, until cluster.Millis, dir string) *Past {
 	return &Past{Manifest: m, bucket: b, until: until, dir: dir}
 }
 
-// At returns one of some clusters as it was at a moment. If that is not covered the error is a
-// *cluster.BackupProblem that says what is.
+// At opens the state at the given time of whichever of the clusters covers it. If none does, the error is a
+// *cluster.BackupProblem that lists the closest restorable times.
 func At(ctx context.Context, b bucket.Bucket, at cluster.Millis, dir string, clusterIDs ...string) (*Past, error) {
 	inventories, err := takeInventories(ctx, b, clusterIDs)
 	if err != nil {
@@ -47,10 +47,11 @@ func At(ctx context.Context, b bucket.Bucket, at cluster.Millis, dir string, clu
 	return OpenPast(b, m, at, dir), nil
 }
 
-// Partitions returns how many the cluster had.
+// Partitions returns the number of partitions in the backup.
 func (p *Past) Partitions() int { return len(p.Manifest.Partitions) }
 
-// Fetch reads the archived log of some partitions at once. Otherwise each reads all of it for itself.
+// Fetch downloads the archived log of several partitions in one pass. Without it, the whole log is read again for each
+// partition.
 func (p *Past) Fetch(ctx context.Context, partitions []int) error {
 	if p.until <= p.Manifest.Taken || p.trail != nil {
 		return nil
@@ -60,7 +61,7 @@ func (p *Past) Fetch(ctx context.Context, partitions []int) error {
 	return err
 }
 
-// Store returns the state of a partition. Together the partitions have all or nothing of each transaction.
+// Store returns the state of a partition. Transactions are atomic across the stores of all partitions.
 func (p *Past) Store(ctx context.Context, partition int) (*store.Store, error) {
 	if p.until <= p.Manifest.Taken {
 		return p.base(ctx, partition)
@@ -84,7 +85,7 @@ func (p *Past) Store(ctx context.Context, partition int) (*store.Store, error) {
 	return p.replay(ctx, t, partition, plan)
 }
 
-// execute is an executor.
+// execute implements executor.
 func (p *Past) execute(ctx context.Context, partition int, txns map[uint64]bool) error {
 	t, release, err := p.trailOf(ctx, partition)
 	if err != nil {
@@ -95,7 +96,7 @@ func (p *Past) execute(ctx context.Context, partition int, txns map[uint64]bool)
 	return err
 }
 
-// trailOf returns the archived log of a partition: the one that Fetch has read, or a temporary one.
+// logFor returns the log that Fetch downloaded if it includes partition, and otherwise downloads a temporary one.
 func (p *Past) trailOf(ctx context.Context, partition int) (t *trail, release func(), err error) {
 	if p.trail != nil && slices.Contains(p.trail.partitions, partition) {
 		return p.trail, func() {}, nil
@@ -115,7 +116,7 @@ func (p *Past) replay(ctx context.Context, t *trail, partition int, plan *replay
 	return s, nil
 }
 
-// base returns the state of a partition in the backup.
+// base loads a partition's snapshot from the backup.
 func (p *Past) base(ctx context.Context, partition int) (*store.Store, error) {
 	r, err := OpenState(ctx, p.bucket, p.Manifest, partition)
 	if err != nil {
@@ -129,7 +130,8 @@ func (p *Past) base(ctx context.Context, partition int) (*store.Store, error) {
 	return s, nil
 }
 
-// unreadable says whether a state or a log is damaged or of a later build.
+// classifyReadError converts an error caused by corruption or a newer format to a *cluster.BackupProblem. Other errors
+// are returned unchanged.
 func unreadable(m *Manifest, partition int, err error) error {
 	switch {
 	case errors.Is(err, store.ErrLaterFormat) || errors.Is(err, command.ErrLaterFormat) || errors.Is(err, command.ErrNotApplicable):
@@ -140,7 +142,7 @@ func unreadable(m *Manifest, partition int, err error) error {
 	return err
 }
 
-// Open returns the state of a partition as OpenState does.
+// Open returns the state of a partition in the same format as OpenSnapshot.
 func (p *Past) Open(ctx context.Context, partition int) (io.ReadCloser, error) {
 	if p.until <= p.Manifest.Taken {
 		return OpenState(ctx, p.bucket, p.Manifest, partition)
@@ -152,7 +154,7 @@ func (p *Past) Open(ctx context.Context, partition int) (io.ReadCloser, error) {
 	return stream(s), nil
 }
 
-// stream returns what a store holds as it writes it. Nobody else may use the store any more.
+// snapshotReader streams a snapshot of s. The caller must not use s afterwards.
 func stream(s *store.Store) io.ReadCloser {
 	r, w := io.Pipe()
 	s.Lock()
@@ -160,12 +162,12 @@ func stream(s *store.Store) io.ReadCloser {
 	s.Unlock()
 	go func() {
 		_, err := snapshot.WriteTo(w)
-		_ = w.CloseWithError(err) // nil is the end
+		_ = w.CloseWithError(err) // nil yields io.EOF
 	}()
 	return r
 }
 
-// Close gives back what it holds.
+// Close deletes the downloaded log.
 func (p *Past) Close() error {
 	if p.trail == nil {
 		return nil

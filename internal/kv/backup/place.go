@@ -10,8 +10,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// OpenPlace returns the bucket of a place. credentials is a folder with a file for each key; if it
-// is empty they are looked for in the environment, then in what the pod or the machine has.
+// OpenLocation opens the bucket of a backup location. credentials is a directory with one file per key. If it is "",
+// credentials are taken from the environment, and then from the identity of the pod or machine.
 func OpenPlace(p cluster.BackupPlace, credentials string) (bucket.Bucket, error) {
 	b, err := bucket.Open(bucket.Options{
 		URL: p.URL, Endpoint: p.Endpoint, Region: p.Region, KMSKey: p.KMSKey, Credentials: credentials,
@@ -22,7 +22,7 @@ func OpenPlace(p cluster.BackupPlace, credentials string) (bucket.Bucket, error)
 	return b, nil
 }
 
-// ProblemOf returns an error of backups, or of their place, as programs and people are told.
+// ProblemOf converts a backup or bucket error to a problem with a machine-readable reason and advice for the user.
 func ProblemOf(err error) *cluster.BackupProblem {
 	if p := (*cluster.BackupProblem)(nil); errors.As(err, &p) {
 		return p
@@ -52,7 +52,7 @@ func ProblemOf(err error) *cluster.BackupProblem {
 	}
 }
 
-// damaged returns the problem of a backup that is not what was written.
+// damaged returns the error for a corrupt or partly missing backup.
 func damaged(name, format string, args ...any) error {
 	return &cluster.BackupProblem{
 		Reason: cluster.BackupDamaged,
@@ -62,7 +62,7 @@ func damaged(name, format string, args ...any) error {
 	}
 }
 
-// tooNew returns the problem of a backup that only a later build can read.
+// tooNew returns the error for a backup that requires a newer version.
 func tooNew(name, version, why string) error {
 	return &cluster.BackupProblem{
 		Reason: cluster.BackupTooNew,

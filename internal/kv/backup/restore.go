@@ -16,30 +16,32 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// Restoring makes the partitions of a new cluster from a backup, whatever the two numbers of
-// partitions are, and whichever databases are whole. Every node does it for the copies that it holds, and all get the same: what it
-// depends on is in the backup and in the first map. It must be closed. Only one goroutine may use it.
+// Restorer builds the partitions of a new cluster from a backup. The two clusters may differ in partition count and
+// database layout. Each node restores its own replicas, and all get the same result, because it depends only on the
+// backup and the initial cluster map.
+//
+// A Restorer must be closed. It is not safe for concurrent use.
 type Restoring struct {
 	past       *Past
 	manifest   *Manifest
 	restore    cluster.Restore
 	partitions int // of the new cluster
-	// slots are those of its partitions, and old those of the backup's.
+	// slots is the new cluster's slot assignment, and old is the backup's.
 	slots, old *ring.Division
 	databases  ring.Layout
 	revision   uint64
 }
 
-// Revisions of a restored cluster are far above those of the one that was backed up, so that a
-// version which a client remembers from there never names another value here. How far differs from
-// cluster to cluster: two may be restored from one backup.
+// A restored cluster starts at a revision far above the original's, so that a version that a client remembers from the
+// original never identifies a different value. The offset depends on the cluster ID, because two clusters may be
+// restored from one backup.
 const (
 	revisionJump   = 1 << 40
 	revisionSpread = 1 << 39
 )
 
-// BeginRestore reads what the backup is made of. The first map says what to restore. dir is for
-// the archived log: see OpenPast.
+// BeginRestore loads the manifest of the backup named in first, the initial cluster map. dir is used for the archived
+// log; see OpenPointInTime.
 func BeginRestore(ctx context.Context, place bucket.Bucket, first *cluster.Map, dir string) (*Restoring, error) {
 	clusterID, name, ok := strings.Cut(first.Restore.Backup, "/")
 	if !ok {
@@ -64,8 +66,8 @@ func BeginRestore(ctx context.Context, place bucket.Bucket, first *cluster.Map, 
 	return r, nil
 }
 
-// ReadLog reads the archived log for new partitions, which are in their order, if the cluster goes
-// back to a moment after the backup.
+// ReadLog downloads the archived log for the given new partitions, which must be sorted. It does nothing unless the
+// recovery point is after the backup.
 func (r *Restoring) ReadLog(ctx context.Context, partitions []uint32) error {
 	var old []int
 	for _, run := range r.Runs(partitions) {
@@ -74,16 +76,17 @@ func (r *Restoring) ReadLog(ctx context.Context, partitions []uint32) error {
 	return r.past.Fetch(ctx, old)
 }
 
-// Close gives the archived log back.
+// Close deletes the downloaded log.
 func (r *Restoring) Close() error { return r.past.Close() }
 
-// hasLog tells whether there is more to restore than the backup.
+// hasLog reports whether the restore replays the archived log.
 func (r *Restoring) hasLog() bool { return r.restore.Until > r.manifest.Taken }
 
-// moves tells whether the keys of database 0 come elsewhere: it is whole here and was spread, or the other way round.
+// layoutChanged reports whether the keys of database 0 move to other slots, because it is single-partition in only one
+// of the two clusters.
 func (r *Restoring) moves() bool { return r.databases != r.manifest.Databases }
 
-// sources returns which partitions of the backup have the keys of a new one.
+// sources returns the partitions of the backup that hold the keys of a new partition.
 func (r *Restoring) sources(partition uint32) (old []int) {
 	slots := r.slots.Ranges[partition]
 	for _, p := range r.old.InOrder() {
@@ -94,8 +97,8 @@ func (r *Restoring) sources(partition uint32) (old []int) {
 	return old
 }
 
-// Runs sorts new partitions, which are in their order, into those that come from the same part of
-// the backup: these are loaded together, so that nothing is read twice.
+// Groups divides the sorted new partitions into groups with the same source partitions. Each group is loaded together,
+// so that nothing is read twice.
 func (r *Restoring) Runs(partitions []uint32) (runs [][]uint32) {
 	last := -1
 	for _, p := range partitions {
@@ -109,7 +112,7 @@ func (r *Restoring) Runs(partitions []uint32) (runs [][]uint32) {
 	return runs
 }
 
-// Size returns about how much there is of a new partition: keys, and bytes of keys and values.
+// Size estimates the number of keys and the bytes of keys and values in a new partition.
 func (r *Restoring) Size(partition uint32) (keys, bytes uint64) {
 	slots := uint64(r.slots.Ranges[partition].Len())
 	for _, old := range r.sources(partition) {
@@ -119,7 +122,7 @@ func (r *Restoring) Size(partition uint32) (keys, bytes uint64) {
 		case r.moves() && !r.databases.IsWhole(0):
 			share, of = slots, ring.Slots
 		case r.moves() && partition != ring.Partition(r.databases.Home(0), r.partitions):
-			share = 0 // next to nothing, beside the one with database 0
+			share = 0 // negligible compared with the partition that holds database 0
 		case r.moves():
 			share = had
 		}
@@ -128,7 +131,7 @@ func (r *Restoring) Size(partition uint32) (keys, bytes uint64) {
 	return keys, bytes
 }
 
-// ReadBytes returns about how many bytes Load reads for a run.
+// ReadBytes estimates how many bytes Load reads for a group.
 func (r *Restoring) ReadBytes(run []uint32) (bytes uint64) {
 	for _, p := range r.sources(run[0]) {
 		bytes += r.manifest.Partitions[p].Bytes
@@ -136,7 +139,7 @@ func (r *Restoring) ReadBytes(run []uint32) (bytes uint64) {
 	return bytes
 }
 
-// Newest returns a time that is not before the newest write in a new partition.
+// Newest returns an upper bound on the time of the latest write in a new partition.
 func (r *Restoring) Newest(partition uint32) (at cluster.Millis) {
 	at = r.restore.Until
 	for _, p := range r.sources(partition) {
@@ -145,8 +148,8 @@ func (r *Restoring) Newest(partition uint32) (at cluster.Millis) {
 	return at
 }
 
-// Load makes the stores of a run, in its order. read is called now and then with how many bytes
-// were read since; an error that it returns ends the work.
+// Load builds the stores of a group, in the group's order. It periodically calls read with the number of bytes read
+// since the last call, and aborts if read returns an error.
 func (r *Restoring) Load(ctx context.Context, run []uint32, read func(bytes int) error) ([]*store.Store, error) {
 	stores := make([]*store.Store, len(run))
 	for i := range stores {
@@ -163,7 +166,7 @@ func (r *Restoring) Load(ctx context.Context, run []uint32, read func(bytes int)
 	return stores, nil
 }
 
-// loadOne puts the keys of a partition of the backup into the stores of a run.
+// loadOne distributes the keys of one backup partition among the stores of a group.
 func (r *Restoring) loadOne(ctx context.Context, old int, run []uint32, stores []*store.Store, read func(int) error) error {
 	state, err := r.past.Open(ctx, old)
 	if err != nil {
@@ -208,7 +211,7 @@ func (r *Restoring) loadOne(ctx context.Context, old int, run []uint32, stores [
 	return nil
 }
 
-// watchedReader tells how much is read.
+// progressReader reports the size of each read to a callback.
 type watchedReader struct {
 	r    io.Reader
 	read func(bytes int) error

@@ -20,7 +20,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// saveKeys makes a backup of so many partitions, with keys in those where they belong.
+// saveKeys writes a backup with the given number of partitions, with each key in the partition that owns it.
 func saveKeys(t testing.TB, b bucket.Bucket, partitions, keys, valueBytes int) *Manifest {
 	stores := make([]*store.Store, partitions)
 	for i := range stores {
@@ -30,7 +30,7 @@ func saveKeys(t testing.TB, b bucket.Bucket, partitions, keys, valueBytes int) *
 	value := make([]byte, valueBytes)
 	for k := range keys {
 		for i := range value {
-			value[i] = "0123456789abcdef"[random.IntN(16)] // packs to a half
+			value[i] = "0123456789abcdef"[random.IntN(16)] // compresses to half its size
 		}
 		key := fmt.Appendf(nil, "key:%012d", k)
 		stores[ring.Partition(ring.Slot(key), partitions)].Set(key, value, 0)
@@ -38,7 +38,7 @@ func saveKeys(t testing.TB, b bucket.Bucket, partitions, keys, valueBytes int) *
 	return saveStores(t, b, stores, ring.Spread)
 }
 
-// saveStores makes a backup of a cluster with these partitions.
+// saveStores writes a backup with one partition for each store.
 func saveStores(t testing.TB, b bucket.Bucket, stores []*store.Store, databases ring.Layout) *Manifest {
 	partitions := len(stores)
 	m := &Manifest{Format: Format, Name: "keys", ClusterID: clusterA, Attempt: "a", BatchFormat: 1, Databases: databases, Partitions: make([]Partition, partitions)}
@@ -83,8 +83,8 @@ func loadAll(t *testing.T, place bucket.Bucket, first *cluster.Map) (stores []*s
 	return stores, nil
 }
 
-// TestABackupComesBackWhereDatabase0LiesElsewhere: a cluster whose databases are all whole takes one of a cluster where
-// database 0 is spread, and the other way round. Names, values and versions stay.
+// A backup in which database 0 is spread over all partitions can be restored to a cluster with only single-partition
+// databases, and vice versa. Names, values and versions are preserved.
 func TestABackupComesBackWhereDatabase0LiesElsewhere(t *testing.T) {
 	for _, to := range []ring.Layout{ring.Whole, ring.Spread} {
 		from := map[ring.Layout]ring.Layout{ring.Whole: ring.Spread, ring.Spread: ring.Whole}[to]
@@ -158,15 +158,15 @@ func TestWhatCannotBeRestoredIsToldByReason(t *testing.T) {
 	}
 }
 
-// processorTime is what the process has used.
+// cpuTime returns the CPU time that the process has used.
 func processorTime(b *testing.B) time.Duration {
 	var u syscall.Rusage
 	require.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// BenchmarkRestore makes partitions of a backup in a folder, with their hash and their first
-// snapshot, as a node does. On a busy machine the processor time counts.
+// BenchmarkRestore restores partitions from a backup in a directory, including their hash and first snapshot, as a node
+// does. On a busy machine, compare CPU time rather than wall time.
 func BenchmarkRestore(b *testing.B) {
 	for _, valueBytes := range []int{100, 4096} {
 		b.Run(fmt.Sprint(valueBytes), func(b *testing.B) {

@@ -15,29 +15,30 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// begun lies beside the states of a backup from when it begins. If there is no manifest, the next
-// keeper learns from it what it has to make again.
+// startMarker is written to a backup's directory when the backup starts. If there is no manifest, it tells the next
+// manager to restart the backup.
 type begun struct {
 	Name     string         `json:"name"`
-	At       cluster.Millis `json:"at"`       // of the first attempt
+	At       cluster.Millis `json:"at"`       // start of the first attempt
 	Attempts int            `json:"attempts"` // so far
 }
 
 const (
 	begunFile = "begun.json"
-	// nameLayout is the default name of a backup: its start in UTC.
+	// nameLayout formats the default name of a backup: its start time in UTC.
 	nameLayout = "2006-01-02-150405"
-	// A backup that ended with its keeper is made again, but not for ever: it may be the reason.
+	// A backup interrupted by the loss of its manager is restarted only within these limits, because it may be what
+	// crashed the manager.
 	mostAttempts = 3
 	takenUpFor   = time.Hour
-	// cutsOfBackup is how many cuts are made for a backup while nodes are restarted.
+	// maxSnapshotsPerBackup bounds the snapshot sets taken for one backup while nodes restart.
 	cutsOfBackup = 5
 
 	cleanTimeout = 30 * time.Second
 )
 
-// start begins a backup. It returns when the place has taken the first object, so that writes are
-// not held for a backup that cannot be kept.
+// startBackup starts a backup in the background. It first writes the start marker, so that writes are not paused for a
+// backup that cannot be stored.
 func (o *office) start(ctx context.Context, b begun) (*cluster.BackupProgress, error) {
 	now := time.Now()
 	if b.Name == "" && o.isNameTaken(now.UTC().Format(nameLayout)) { // default names have a resolution of one second
@@ -88,10 +89,10 @@ func (o *office) isNameTaken(name string) bool {
 	return slices.ContainsFunc(o.backups, func(b cluster.Backup) bool { return b.Name == name })
 }
 
-// task is work with a backup.
+// task is a backup or verification that runs in the background.
 type task func(ctx context.Context) error
 
-// begin has a task done if there is no other. prepare returns it when nothing is in its way.
+// startTask runs the task returned by prepare in the background. It fails if another task is running or prepare fails.
 func (o *office) begin(ctx context.Context, p cluster.BackupProgress, prepare func() (task, error)) (*cluster.BackupProgress, error) {
 	o.mu.Lock()
 	if r := o.running; r != nil {
@@ -115,13 +116,13 @@ func (o *office) begin(ctx context.Context, p cluster.BackupProgress, prepare fu
 	}
 	o.tasks.Go(func() {
 		err := do(o.ctx)
-		_ = o.look(o.ctx) // whoever sees that it is done sees the outcome as well
+		_ = o.look(o.ctx) // refresh first, so that the result is visible once the task is done
 		o.ended(o.ctx, &p, err)
 	})
 	return &answer, nil
 }
 
-// ended notes how work with a backup ended.
+// finishTask records the outcome of a task and updates the backoff.
 func (o *office) ended(ctx context.Context, p *cluster.BackupProgress, err error) {
 	defer o.changed()
 	o.mu.Lock()
@@ -130,7 +131,7 @@ func (o *office) ended(ctx context.Context, p *cluster.BackupProgress, err error
 	switch {
 	case err == nil:
 		o.failed, o.retry, o.pause = nil, time.Time{}, 0
-	case ctx.Err() != nil || errors.Is(err, cluster.ErrConflict): // nothing is wrong with backups
+	case ctx.Err() != nil || errors.Is(err, cluster.ErrConflict): // not a backup failure
 		o.k.o.Logger.Info("backup operation interrupted", "name", p.Name, "error", err)
 	default:
 		problem := ProblemOf(err)
@@ -142,7 +143,7 @@ func (o *office) ended(ctx context.Context, p *cluster.BackupProgress, err error
 	}
 }
 
-// progress tells how far the work is.
+// setProgress updates the progress of the running task.
 func (o *office) progress(done, total uint64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -151,7 +152,7 @@ func (o *office) progress(done, total uint64) {
 	}
 }
 
-// make makes a backup: a cut, the states in the place, and at last the manifest.
+// runBackup takes a snapshot set, uploads it, and saves the manifest.
 func (o *office) make(ctx context.Context, place bucket.Bucket, name string) error {
 	began := time.Now()
 	cut, err := o.k.cutter.Make(ctx)
@@ -179,7 +180,7 @@ func (o *office) make(ctx context.Context, place bucket.Bucket, name string) err
 	if err := cut.Upload(ctx, to, func(done uint64) { o.progress(done, total) }); err != nil {
 		return err
 	}
-	// The map of now knows at least the format of all that was written before the cut.
+	// The current map's format is at least that of any entry written before the snapshots.
 	now, _ := o.k.o.Host.Cluster()
 	m.BatchFormat, m.Databases = now.Format(), now.Databases
 	m.Identity, m.Spec = now.Settings.Backups.Identity, now.Settings.Backups.Spec
@@ -194,8 +195,8 @@ func (o *office) make(ctx context.Context, place bucket.Bucket, name string) err
 	return nil
 }
 
-// save makes a backup of what was uploaded. If the keeper before this one was not gone, but only cut
-// off, it may have finished the same backup: that one counts then.
+// commit saves the manifest. If the previous manager was only disconnected, it may have completed the same backup, in
+// which case its attempt wins.
 func (o *office) save(ctx context.Context, place bucket.Bucket, m *Manifest) error {
 	err := m.Save(ctx, place)
 	attempt := m.Attempt
@@ -213,7 +214,7 @@ func (o *office) save(ctx context.Context, place bucket.Bucket, m *Manifest) err
 	return nil
 }
 
-// removeOthers deletes the states of attempts that do not count.
+// removeOtherAttempts deletes the snapshots of all attempts except the given one.
 func removeOthers(ctx context.Context, place bucket.Bucket, m *Manifest, attempt string) error {
 	var others []string
 	folder := folderOf(m.ClusterID, m.Name)
@@ -229,7 +230,7 @@ func removeOthers(ctx context.Context, place bucket.Bucket, m *Manifest, attempt
 	return err
 }
 
-// clean deletes what is left of a backup that has failed. What cannot be deleted now is after a day.
+// cleanUpFailed deletes the objects of a failed backup. Any that remain expire after incompleteRetention.
 func (o *office) clean(place bucket.Bucket, name string, note []byte) {
 	ctx, cancel := context.WithTimeout(o.ctx, cleanTimeout)
 	defer cancel()
@@ -257,7 +258,7 @@ func deleteFailed(ctx context.Context, b bucket.Bucket, clusterID, name string, 
 	return tidier{b, clusterID}.deleteAll(ctx, names)
 }
 
-// takeUp begins the backup again that the keeper before this one did not finish.
+// restartInterrupted restarts the backup that the previous manager left unfinished, if any.
 func (o *office) takeUp(ctx context.Context) {
 	o.mu.Lock()
 	backups := slices.Clone(o.backups)
@@ -277,10 +278,10 @@ func (o *office) takeUp(ctx context.Context) {
 	b.Name = backups[0].Name
 	o.k.o.Logger.Info("restarting a backup because the previous backup manager stopped or lost leadership",
 		"name", b.Name, "attempt", b.Attempts+1)
-	_, _ = o.start(ctx, b) // the status tells what went wrong
+	_, _ = o.start(ctx, b) // failures are reported in the status
 }
 
-// startVerifying begins to read a backup back.
+// startVerifying starts verifying a backup in the background.
 func (o *office) startVerifying(ctx context.Context, b cluster.Backup) (*cluster.BackupProgress, error) {
 	p := cluster.BackupProgress{Name: b.Name, Verifying: true, Started: cluster.MillisOf(time.Now()), Total: b.Bytes}
 	return o.begin(ctx, p, func() (task, error) {
@@ -293,7 +294,7 @@ func (o *office) startVerifying(ctx context.Context, b cluster.Backup) (*cluster
 			return nil, err
 		}
 		largest := slices.MaxFunc(m.Partitions, func(a, b Partition) int { return int(int64(a.Bytes) - int64(b.Bytes)) })
-		// A store takes some more than its keys and values.
+		// Allow for the store's overhead on top of keys and values.
 		if need := largest.Bytes + largest.Bytes/2; !o.k.o.Host.HasRoom(need) {
 			return nil, &cluster.BackupProblem{Reason: cluster.BackupNotEnoughRoom, Message: fmt.Sprintf(
 				"cannot verify backup %s: its largest partition needs %d bytes of memory, more than this node has free", b.Name, need)}
@@ -305,7 +306,7 @@ func (o *office) startVerifying(ctx context.Context, b cluster.Backup) (*cluster
 	})
 }
 
-// paced is a bucket that is read at the pace of a node that serves.
+// pacedBucket throttles reads so that they yield to client requests.
 type paced struct {
 	bucket.Bucket
 	rest func()

@@ -7,10 +7,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// nextBackup returns when the schedule wants the next backup: a moment that has passed, if none has
-// been made since. The first one is due at once, as nobody wants to be without until the night.
-// Backups come with the newest first. It is zero without a schedule, which was checked when it was
-// set.
+// nextBackup returns when the next scheduled backup is due, which may be in the past. The first backup is due at
+// activeSince, so that a new cluster is protected immediately. backups must be sorted newest first. The result is zero
+// if there is no schedule; schedules are validated when they are set.
 func nextBackup(settings *cluster.Backups, backups []cluster.Backup, inOffice time.Time) time.Time {
 	if settings.Schedule == "" {
 		return time.Time{}
@@ -26,18 +25,17 @@ func nextBackup(settings *cluster.Backups, backups []cluster.Backup, inOffice ti
 	return schedule.Next(timeOf(backups[newest].Taken))
 }
 
-// newestWhole returns the place of the newest backup that was finished, or -1.
+// newestComplete returns the index of the newest complete backup, or -1.
 func newestWhole(backups []cluster.Backup) int {
 	return slices.IndexFunc(backups, func(b cluster.Backup) bool { return !b.Incomplete })
 }
 
-// newestGood returns the place of the newest backup that can be restored as far as anybody knows, or
-// -1.
+// newestIntact returns the index of the newest complete backup with no known damage, or -1.
 func newestGood(backups []cluster.Backup) int {
 	return slices.IndexFunc(backups, func(b cluster.Backup) bool { return !b.Incomplete && b.Damage == "" })
 }
 
-// verifyEvery returns how often backups are read back; 0: never.
+// verifyPeriod returns the time between verifications, or 0 if they are disabled.
 func verifyEvery(interval cluster.VerifyInterval) time.Duration {
 	const day = 24 * time.Hour
 	switch interval {
@@ -52,7 +50,7 @@ func verifyEvery(interval cluster.VerifyInterval) time.Duration {
 	}
 }
 
-// toVerify returns the place of the backup that is to be read back now, or -1.
+// toVerify returns the index of the backup that is due for verification, or -1.
 func toVerify(settings *cluster.Backups, backups []cluster.Backup, now time.Time) int {
 	every, newest := verifyEvery(settings.Verify), newestGood(backups)
 	if every == 0 || newest < 0 || backups[newest].Verified != 0 {

@@ -10,7 +10,7 @@ import (
 
 const (
 	searchTimeout = 10 * time.Minute
-	// searchKept is how long a result waits for a caller. It is not kept longer, because the archive may be growing.
+	// searchResultTTL is how long an uncollected result is kept. It is short because the archive may be growing.
 	searchKept = time.Minute
 )
 
@@ -27,7 +27,7 @@ type pendingSearch struct {
 	err   error
 }
 
-// wait returns the result of the search for a wish, which it starts unless there is one.
+// wait returns the result of the search for req, starting one if necessary.
 func (s *searches) wait(
 	ctx context.Context, wish cluster.RestoreWish, find func(context.Context) (*cluster.FoundBackup, error),
 ) (*cluster.FoundBackup, error) {

@@ -16,24 +16,24 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Shelf lists all backups of one cluster. It caches their manifests, so that listing again costs little. Only one goroutine may
-// use it at a time, except for TidyLog.
+// Catalog lists the backups of one cluster. It caches their manifests, so repeated listings are cheap. It is not safe
+// for concurrent use, except for CompactLog.
 type Shelf struct {
 	bucket    bucket.Bucket
 	clusterID string
 	archive   *archive
-	progress  func() // called whenever the bucket has answered
+	progress  func() // called after each response from the bucket
 
 	mu    sync.Mutex
 	known map[string]small // guarded by mu
 
-	// broken: there is log that cannot be added to the newest backup.
+	// logHasGap is set if the log after the newest backup has a gap.
 	broken bool
-	// logSize is of the log since the newest backup.
+	// logSize is the size of the log archived since the newest backup.
 	logSize int64
 }
 
-// small is a small object that was read.
+// cachedObject is a cached manifest or verification record.
 type small struct {
 	object  bucket.Object
 	content []byte
@@ -53,7 +53,7 @@ func backupsOf(all []described) []cluster.Backup {
 	return backups
 }
 
-// NewShelf returns the shelf of a cluster.
+// NewCatalog returns the catalog of a cluster's backups.
 func NewShelf(b bucket.Bucket, clusterID string) *Shelf {
 	return &Shelf{
 		bucket: b, clusterID: clusterID, archive: newArchive(b, clusterID, lookBudget), known: map[string]small{}, progress: func() {},
@@ -65,8 +65,8 @@ func List(ctx context.Context, b bucket.Bucket, clusterID string) ([]cluster.Bac
 	return NewShelf(b, clusterID).List(ctx)
 }
 
-// List returns the backups, the newest first, incomplete ones included. Their manifests are compared with the objects that
-// are there now.
+// List returns all backups, including incomplete ones, newest first. It checks each manifest against the objects that
+// exist.
 func (s *Shelf) List(ctx context.Context) ([]cluster.Backup, error) {
 	all, err := s.describeAll(ctx)
 	if err == nil {
@@ -75,7 +75,7 @@ func (s *Shelf) List(ctx context.Context) ([]cluster.Backup, error) {
 	return backupsOf(all), err
 }
 
-// describeAll is List without the archived log.
+// describeAll is like List, but does not scan the archived log.
 func (s *Shelf) describeAll(ctx context.Context) ([]described, error) {
 	folders, err := s.objects(ctx, s.clusterID+"/backups/")
 	if err != nil {
@@ -90,7 +90,7 @@ func (s *Shelf) describeAll(ctx context.Context) ([]described, error) {
 	})
 }
 
-// describeSome is describeAll for the backups with some names.
+// describeSome is like describeAll, but only for the named backups.
 func (s *Shelf) describeSome(ctx context.Context, names []string) ([]described, error) {
 	return s.describeEach(ctx, names, func(ctx context.Context, name string) (map[string]bucket.Object, error) {
 		folders, err := s.objects(ctx, folderOf(s.clusterID, name))
@@ -122,7 +122,7 @@ func (s *Shelf) describeEach(
 	return all, nil
 }
 
-// follow sets up to when the archived log continues after each of some backups, which are sorted newest first.
+// scanLog sets each backup's RestorableTo from the archived log. backups must be sorted newest first.
 func (s *Shelf) follow(ctx context.Context, backups []described) error {
 	s.broken, s.logSize = false, 0
 	var oldest, newest *Manifest
@@ -149,7 +149,7 @@ func newestFirst(a, b cluster.Backup) int {
 	return cmp.Or(cmp.Compare(b.Taken, a.Taken), cmp.Compare(a.Name, b.Name))
 }
 
-// objects returns what there is of each backup, by the names of the backup and the object.
+// objects lists the objects under prefix, keyed by backup name and then by object name.
 func (s *Shelf) objects(ctx context.Context, prefix string) (map[string]map[string]bucket.Object, error) {
 	folders := map[string]map[string]bucket.Object{}
 	err := s.bucket.List(ctx, prefix, func(o bucket.Object) error {
@@ -207,7 +207,7 @@ func (s *Shelf) describe(ctx context.Context, name string, objects map[string]bu
 	return backup, m, nil
 }
 
-// read returns a small object, which is read only if it has changed.
+// read returns the content of a small object, from the cache if the object is unchanged.
 func (s *Shelf) read(ctx context.Context, o bucket.Object) ([]byte, error) {
 	s.mu.Lock()
 	k := s.known[o.Name]
@@ -226,7 +226,8 @@ func (s *Shelf) read(ctx context.Context, o bucket.Object) ([]byte, error) {
 	return content, nil
 }
 
-// missing says which state is not there as it was written.
+// findMissingSnapshot describes the first snapshot that is missing or has the wrong size. It returns "" if there is
+// none.
 func missing(m *Manifest, objects map[string]bucket.Object) string {
 	for i, p := range m.Partitions {
 		name := StateName(m.ClusterID, m.Name, m.Attempt, i)
@@ -251,15 +252,15 @@ func earliest(objects map[string]bucket.Object) cluster.Millis {
 	return cluster.MillisOf(first)
 }
 
-// NeedsBase tells, after List, whether the archived log needs another backup to begin with, whatever the
-// schedule says: there is none, the log has a hole that cannot be mended, or there is more of it than
-// of the data, so that a restore would take long.
+// NeedsBase reports whether the archived log needs a new base backup regardless of the schedule: there is no intact
+// backup, the log has a gap, or the log is larger than the backup and would slow down a restore. It must be called
+// after List.
 func (s *Shelf) NeedsBase(backups []cluster.Backup) bool {
 	i := slices.IndexFunc(backups, func(b cluster.Backup) bool { return !b.Incomplete && b.Damage == "" })
 	return i < 0 || s.broken || s.logSize > max(leastLog, int64(backups[i].Stored))
 }
 
-// leastLog is how much log is never too much.
+// minLogSizeForBase is the log size below which size alone never triggers a base backup.
 const leastLog = 256 << 20
 
 // TidyLog deletes the log that none of the backups needs, merges small objects and updates the summary.
@@ -272,13 +273,13 @@ func (s *Shelf) TidyLog(ctx context.Context, backups []cluster.Backup) error {
 	return nil
 }
 
-// Delete removes a backup, or what there is of one.
+// Delete removes a backup, complete or not.
 func Delete(ctx context.Context, b bucket.Bucket, clusterID, name string) error {
 	if CheckName(name) != nil {
-		return nil // there is none
+		return nil // no backup can have this name
 	}
 	folder := folderOf(clusterID, name)
-	// Without its manifest it is no backup, whatever else is still there.
+	// Delete the manifest first, so that a partly deleted backup counts as incomplete.
 	if err := b.Delete(ctx, folder+manifestFile); err != nil {
 		return err
 	}

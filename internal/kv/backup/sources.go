@@ -11,8 +11,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Sources returns the clusters that have a complete backup in a location, the most recent first. The cluster with the ID except
-// is left out.
+// Sources returns the clusters that have a complete backup in a location, most recent first. It omits the cluster whose
+// ID is except.
 func Sources(ctx context.Context, b bucket.Bucket, except string) ([]cluster.BackupSource, error) {
 	ids, err := b.Folders(ctx, "")
 	if err != nil {
@@ -51,8 +51,8 @@ func lastWrite(s *cluster.BackupSource) cluster.Millis {
 	return max(s.Newest.Taken, s.Newest.RestorableTo)
 }
 
-// selectClusters returns the clusters whose backups a wish may use. It never guesses between clusters. The result is empty only
-// if the location has nothing that could be a backup of the wanted cluster.
+// selectClusters returns the clusters whose backups req may use. It fails rather than guess between clusters. The
+// result is empty only if nothing in the location could be a backup of the requested cluster.
 func selectClusters(ctx context.Context, b bucket.Bucket, wish cluster.RestoreWish) ([]*inventory, error) {
 	ids, err := b.Folders(ctx, "")
 	if err != nil {
@@ -115,8 +115,8 @@ func noSuchCluster(ctx context.Context, b bucket.Bucket, others []*inventory, se
 		"no backup in %s has the cluster name %s, but some record no name: %s. Select a cluster by its ID", b, selector, listSources(sources))}
 }
 
-// isOneLineage reports whether each of some clusters, which are sorted most recent first, replaced the next one: it has the same
-// identity, was restored from it, and started after its last write.
+// isOneLineage reports whether each cluster in sources, which is sorted most recent first, replaced the next one: it
+// has the same identity, was restored from it, and started after its last write.
 func isOneLineage(sources []cluster.BackupSource) bool {
 	for i := 1; i < len(sources); i++ {
 		later, earlier := &sources[i-1], &sources[i]

@@ -16,7 +16,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs/golden"
 )
 
-// taken describes a backup: the cluster's ID, its name in the namespace web, the cluster that it was restored from, and the hour.
+// backupSpec describes a test backup: the cluster's ID, its name in the namespace "web", the cluster that it was
+// restored from, and the hour.
 type taken struct {
 	id, name, from string
 	hour           int

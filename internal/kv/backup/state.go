@@ -12,21 +12,21 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 )
 
-// window is how far back the packer looks for what it has seen: more takes more memory, on both
-// sides, and hardly packs better.
+// compressionWindow is the zstd window size. A larger one costs memory in both encoder and decoder, and barely improves
+// compression.
 const window = 1 << 20
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// PutState packs what write writes into the object called name. It returns the object's size and
-// checksum. If write fails there is no object, and its error is returned.
+// PutSnapshot compresses the output of write into the named object, and returns the object's size and checksum. If
+// write fails, no object is created and its error is returned.
 func PutState(ctx context.Context, b bucket.Bucket, name string, write func(io.Writer) error) (size int64, crc uint32, err error) {
 	r, w := io.Pipe()
 	object := &sum{w: w}
 	written := make(chan error, 1)
 	go func() {
 		err := pack(object, write)
-		_ = w.CloseWithError(err) // nil is the end
+		_ = w.CloseWithError(err) // nil yields io.EOF
 		written <- err
 	}()
 	err = b.Put(ctx, name, r)
@@ -48,19 +48,19 @@ func pack(to io.Writer, write func(io.Writer) error) error {
 		return err
 	}
 	if err := write(z); err != nil {
-		return err // and not Close, which would end the object well
+		return err // skip Close, which would make the truncated stream look valid
 	}
 	return z.Close()
 }
 
-// newPacker packs in the goroutine that writes.
+// newEncoder returns a zstd encoder that compresses in the calling goroutine.
 func newPacker(to io.Writer) (*zstd.Encoder, error) {
 	return zstd.NewWriter(to, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(window), zstd.WithLowerEncoderMem(true),
 		zstd.WithEncoderLevel(zstd.SpeedFastest))
 }
 
-// OpenState reads the state of a partition, the stream of store.Snapshot. Reading it fails with a
-// *cluster.BackupProblem if it is not what was written, at the latest at its end.
+// OpenSnapshot opens a partition's snapshot, in the format of store.Snapshot. If the object is corrupt, Read returns a
+// *cluster.BackupProblem, at the latest in place of io.EOF.
 func OpenState(ctx context.Context, b bucket.Bucket, m *Manifest, partition int) (io.ReadCloser, error) {
 	name := StateName(m.ClusterID, m.Name, m.Attempt, partition)
 	object, err := b.Get(ctx, name)
@@ -78,7 +78,7 @@ func OpenState(ctx context.Context, b bucket.Bucket, m *Manifest, partition int)
 	return s, nil
 }
 
-// state unpacks an object and compares it with the manifest.
+// verifyingReader decompresses an object and checks its size and checksum against the manifest.
 type state struct {
 	object   io.ReadCloser
 	packed   *sum
@@ -108,7 +108,7 @@ func (s *state) Close() error {
 	return s.object.Close()
 }
 
-// sum counts and sums what is written or read through it, and keeps the reader's error.
+// checksummer tracks the size and CRC of the data that passes through it, and the last read error.
 type sum struct {
 	w    io.Writer
 	r    io.Reader

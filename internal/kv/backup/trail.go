@@ -24,19 +24,19 @@ import (
 type trail struct {
 	bucket     bucket.Bucket
 	manifest   *Manifest
-	division   *ring.Division // of the manifest
+	division   *ring.Division // slot assignment in the backup
 	until      cluster.Millis
-	partitions []int // that are wanted, in order, besides those that came later
+	partitions []int // wanted backup partitions, sorted; later children are always wanted
 	file       *scratch
-	objects    []string // that were read
+	objects    []string // names of the objects read
 
-	mu         sync.Mutex             // guards the rest during fetch
+	mu         sync.Mutex             // guards the fields below during fetch
 	parts      map[uint32][]trailPart // of all partitions; the file has only the wanted partitions' entries
 	cover      cover
 	steps      stepSpool
 	splits     []step
 	transacted bool  // a wanted partition takes part in a cross-partition transaction
-	tooNew     error // why a part could not be read, if a later release wrote it
+	tooNew     error // set if a part has a newer format
 }
 
 type trailPart struct {
@@ -44,7 +44,7 @@ type trailPart struct {
 	offset int64
 }
 
-// fetchTrail reads the log of some partitions. dir is for the file.
+// fetchRecoveryLog downloads the log of the given partitions to a temporary file in dir.
 func fetchTrail(ctx context.Context, b bucket.Bucket, m *Manifest, until cluster.Millis, dir string, partitions []int) (*trail, error) {
 	file, err := newScratch(dir)
 	if err != nil {
@@ -63,8 +63,8 @@ func fetchTrail(ctx context.Context, b bucket.Bucket, m *Manifest, until cluster
 	return t, nil
 }
 
-// fetch reads objects in the order of their time until it has enough. Which ones it reads does not depend on the wanted
-// partitions, so all nodes see the same transactions.
+// fetch reads objects in chronological order until the recovery point is covered. The set of objects does not depend on
+// the wanted partitions, so all nodes see the same transactions.
 func (t *trail) fetch(ctx context.Context) error {
 	hours, err := hoursSince(ctx, t.bucket, t.manifest.ClusterID, t.manifest.Taken)
 	if err != nil {
@@ -92,8 +92,8 @@ func (t *trail) fetch(ctx context.Context) error {
 	return nil
 }
 
-// isEnough reports whether the objects from next on are not needed. Entries are archived some time after they are written, so
-// only the content tells.
+// canStopBefore reports whether next and all later objects can be skipped. Entries are archived some time after they
+// are written, so object names alone cannot decide this.
 func (t *trail) isEnough(next string) bool {
 	through, _ := t.cover.after(t.manifest)
 	return through >= t.until+lookAhead || through >= t.until && next > logPrefix(t.manifest.ClusterID, t.until+lookAhead+lateMillis)
@@ -130,7 +130,7 @@ func (t *trail) wantedPartitions() []uint32 {
 	})
 }
 
-// check returns an error unless the logs of some partitions reach the recovery point.
+// check returns an error unless the logs of the given partitions reach the recovery point.
 func (t *trail) check(partitions []uint32) error {
 	for _, p := range partitions {
 		if through, _, exists := t.cover.goesOn(t.manifest, t.division, p); !exists || through >= t.until {
@@ -151,7 +151,7 @@ func (t *trail) gap(partition uint32) error {
 		partition, moment(t.until), moment(through))
 }
 
-// begins returns the last entry of a partition that its state has, and whether the partition is wanted.
+// baseIndex returns the index after which a partition's replay starts, and whether the partition is wanted.
 func (t *trail) begins(partition uint32) (index uint64, wanted bool) {
 	if int(partition) >= len(t.manifest.Partitions) || !t.division.Exists(partition) {
 		return beforeLog, true // its parent is not known yet
@@ -160,7 +160,8 @@ func (t *trail) begins(partition uint32) (index uint64, wanted bool) {
 	return t.manifest.Partitions[partition].Index, wanted
 }
 
-// take reads an object. Whatever is missing or damaged is skipped, and shows as a gap unless another object has it.
+// readObject reads one log object. Missing or damaged parts are skipped, and show up as a gap unless another object has
+// their entries.
 func (t *trail) take(ctx context.Context, name string, number uint32) error {
 	index, r, err := openLog(ctx, t.bucket, name)
 	if errors.Is(err, errBadLog) || errors.Is(err, bucket.ErrNotFound) {

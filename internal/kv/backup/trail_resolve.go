@@ -16,7 +16,7 @@ import (
 // executor replays a partition of the backup, and marks the transactions in txns that it committed.
 type executor func(ctx context.Context, partition int, txns map[uint64]bool) error
 
-// resolve finds a consistent state at the trail's recovery point: see txn_resolve.go.
+// resolve computes a transactionally consistent state at the recovery point; see txn_resolve.go.
 func (t *trail) resolve(ctx context.Context, execute executor) (*resolution, error) {
 	if err := t.check(t.allPartitions()); err != nil {
 		return nil, err
@@ -28,7 +28,7 @@ func (t *trail) resolve(ctx context.Context, execute executor) (*resolution, err
 		return through
 	}
 	for _, s := range t.splits {
-		if counts(&s) && s.detail > s.partition { // a new partition has a higher number than all before it
+		if counts(&s) && s.detail > s.partition { // a child is numbered higher than all earlier partitions
 			r.splits[s.detail] = s
 		}
 	}
@@ -142,7 +142,7 @@ func (t *trail) eachStepIn(ctx context.Context, object string, visit func(s step
 		if err != nil {
 			return err
 		}
-		_ = eachStep(p, bytes.NewReader(packed), visit) // the caller notices if a damaged part had what it needs
+		_ = eachStep(p, bytes.NewReader(packed), visit) // the caller detects a missing step
 	}
 	return nil
 }

@@ -7,18 +7,18 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Point-in-time recovery ends each partition's log at the same timestamp. That alone can tear a cross-partition transaction,
-// whose LOCK, DECIDE and FINISH entries are in different logs and are stamped by different clocks:
+// Point-in-time recovery ends each partition's log at the same timestamp. That alone can tear a cross-partition
+// transaction, whose LOCK, DECIDE and FINISH entries are in different logs and are stamped by different clocks:
 //
 //	in the replayed logs            cause        remedy
 //	LOCK only                       in flight    the locks are dropped
 //	LOCKs and DECIDE, no FINISH     in flight    the FINISH that DECIDE carries is executed; the keys were still locked
-//	DECIDE without one of the LOCKs clock skew   the decider's log ends before DECIDE
+//	DECIDE without one of the LOCKs clock skew   the primary's log ends before DECIDE
 //	FINISH without DECIDE           clock skew   the participant's log ends before FINISH
 //
-// Ending a log earlier can tear other transactions, so the rules are applied until nothing changes. The state at any real
-// instant satisfies them, so no log is shortened by more than the clock skew. The result depends only on the archive: every
-// node computes the same one.
+// Ending a log earlier can tear other transactions, so the rules are applied until nothing changes. The state at any
+// real instant satisfies them, so no log is shortened by more than the clock skew. The result depends only on the
+// archive, so every node computes the same one.
 
 // lookAhead is how much log after the recovery point is read, if the archive has it, to learn how transactions ended.
 const lookAhead cluster.Millis = 60_000
@@ -31,13 +31,14 @@ type resolution struct {
 	finishes map[uint32][][]byte
 }
 
-// transaction is what the archive has of one cross-partition transaction.
+// transaction holds the archived steps of one cross-partition transaction.
 type transaction struct {
 	decide *step
 	shares []share
 }
 
-// share is a participant's lock, and the step that ended it: nil if the archive has none.
+// participant holds a partition's lock step and the step that released the lock, which is nil if it is not in the
+// archive.
 type share struct{ lock, end *step }
 
 func newTransaction(steps []step) *transaction {
@@ -92,7 +93,7 @@ type resolver struct {
 	splits map[uint32]step // by the partition that they create
 	// through returns the time up to which a partition's log was read.
 	through func(partition uint32) cluster.Millis
-	// executed has the outcomes that were found by replaying the deciding partition.
+	// executed holds the outcomes found by replaying the primary partition.
 	executed map[uint64]bool
 
 	ends    map[uint32]uint64
@@ -102,7 +103,7 @@ type resolver struct {
 	inDoubt    []step // DECIDEs that have to be executed
 }
 
-// unfinished is a participant's share of a committed transaction whose FINISH is not replayed.
+// unfinished is a participant of a committed transaction whose FINISH is not replayed.
 type unfinished struct{ decide, lock step }
 
 // replayed reports whether a step is before the end of its partition's log.
@@ -168,8 +169,8 @@ func (r *resolver) checkUndecided(t *transaction) {
 	}
 }
 
-// isOnlyWriter reports whether a FINISH needs no DECIDE, because the transaction only read in its other partitions. Then the
-// deciding partition was locked too, and released without a COMMIT.
+// isOnlyWriter reports whether a FINISH needs no DECIDE, because the transaction only read its other partitions. In
+// that case the primary partition was also locked, and was released without a COMMIT.
 func (r *resolver) isOnlyWriter(t *transaction, s share) bool {
 	decider := t.share(s.lock.detail)
 	if t.decide != nil || decider == nil {

@@ -11,11 +11,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// stepKind is the role of a logged command in two-phase commit: see command/together.go.
+// stepKind is the role of a logged command in two-phase commit; see package command.
 type stepKind uint32
 
 const (
-	stepLock    stepKind = iota + 1 // detail: the deciding partition
+	stepLock    stepKind = iota + 1 // detail: the primary partition
 	stepDecide                      // DECIDE or COMMIT; detail: the number of other participants
 	stepFinish                      // a FINISH that executes commands
 	stepRelease                     // a FINISH that only unlocks
@@ -32,7 +32,7 @@ type step struct {
 	position  uint32 // within the entry
 	kind      stepKind
 	detail    uint32
-	key       uint32 // checksum of the first key, which identifies a participant's share of the transaction
+	key       uint32 // checksum of the first key, which identifies the participant
 	object    uint32 // the number of the archive object
 }
 

@@ -35,7 +35,7 @@ type bank struct {
 	m      *Manifest
 	now    cluster.Millis
 	skew   [bankPartitions]cluster.Millis
-	logs   [bankPartitions][]loggedBatch // entry i+1
+	logs   [bankPartitions][]loggedBatch // element i is entry i+1
 	nextID uint64
 }
 
@@ -83,7 +83,7 @@ func (b *bank) log(partition uint32, args [][]byte) {
 	b.logs[partition] = append(b.logs[partition], loggedBatch{b.now, command.AppendCommand(batch, args)})
 }
 
-// transfer is a transaction that adds amounts to accounts in different partitions. The last one decides.
+// transfer is a transaction that adds amounts to accounts in different partitions. The last partition is the primary.
 type transfer struct {
 	*bank
 	id      []byte
@@ -133,7 +133,7 @@ func (x *transfer) giveUp() {
 	x.log(partitionOf(x.keys[x.last()]), args)
 }
 
-// steps returns the entries of the transaction in their order, for one of the ways in which it can go.
+// steps returns the transaction's log entries in order, for a randomly chosen outcome.
 func (x *transfer) steps(random *rand.Rand) (steps []func()) {
 	name, locked, end := "ringkv.decide", x.last(), x.finish
 	if random.IntN(2) == 0 {
@@ -234,7 +234,7 @@ func TestNoRecoveryPointHasHalfATransfer(t *testing.T) {
 				require.Zero(t, total, "at %d: %v", until-first, balances)
 				states[fmt.Sprint(balances)] = true
 
-				b.archive(until) // nothing is known of how open transactions ended
+				b.archive(until) // the outcomes of open transactions are not archived
 				atEnd, total := b.balances(until)
 				require.Zero(t, total, "at the end of the archive, at %d: %v", until-first, atEnd)
 				require.Equal(t, balances, atEnd, "a recovery point does not change when the archive grows")
@@ -277,7 +277,7 @@ func TestATransactionThatWritesInOnePartitionNeedsNoDecision(t *testing.T) {
 	require.Equal(t, map[string]int{written: 7}, balances)
 }
 
-// Its lock is not in the archive, as with clock skew, but that must not end the decider's log.
+// The transaction's lock is not in the archive, as with clock skew, but that must not truncate the primary's log.
 func TestALateDecisionOfATransactionFromBeforeTheBackupChangesNothing(t *testing.T) {
 	b := newBank(t)
 	x := b.transfer([]string{accountIn(0), accountIn(3)}, -5, 5)

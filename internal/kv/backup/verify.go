@@ -12,15 +12,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// verified is what is noted beside a backup that was read back.
+// verificationRecord is the stored result of a backup's last verification.
 type verified struct {
 	At     cluster.Millis `json:"at"`
 	Damage string         `json:"damage,omitempty"`
 }
 
-// Verify restores every partition of a backup, one after the other, and looks whether it is what
-// was written. The outcome is noted in the place. An error that is no damage leaves the note as it
-// was. progress is told how many bytes of keys and values were read.
+// Verify loads each partition of a backup in turn, checks it against the manifest, and stores the result in the backup
+// location. Errors other than damage leave the stored result unchanged. progress is called with the number of key and
+// value bytes read so far.
 func Verify(ctx context.Context, b bucket.Bucket, m *Manifest, progress func(done uint64)) error {
 	done := uint64(0)
 	for i, p := range m.Partitions {

@@ -1,5 +1,5 @@
-// Package bucket keeps objects in a place that outlives the cluster: an S3-compatible store or
-// a folder. Names are paths with slashes, without one at the beginning.
+// Package bucket provides object storage outside the cluster, backed by an S3-compatible service or a directory. Object
+// names are slash-separated paths with no leading slash.
 package bucket
 
 import (
@@ -10,45 +10,45 @@ import (
 	"time"
 )
 
-// Errors of all kinds of buckets; compare with errors.Is. Others are of the way there, and the
-// call can be tried again.
+// Errors returned by all Bucket implementations; test for them with errors.Is. Any other error is a transport error,
+// and the call may be retried.
 var (
 	ErrNotFound = errors.New("no such object")
 	ErrExists   = errors.New("the object already exists")
 	ErrNoBucket = errors.New("no such bucket")
 	ErrRefused  = errors.New("access denied")
 	ErrFull     = errors.New("the backup location is full")
-	// ErrWrongRegion means that the bucket is in another region than the options say.
+	// ErrWrongRegion means that the bucket is not in the configured region.
 	ErrWrongRegion = errors.New("wrong region")
-	// ErrKMS is an ErrRefused that is about the encryption key, not about the bucket.
+	// ErrKMS is an ErrAccessDenied for the encryption key rather than the bucket.
 	ErrKMS = fmt.Errorf("%w for the KMS key", ErrRefused)
 )
 
-// Object is what is known about one.
+// Object is the metadata of a stored object.
 type Object struct {
 	Name     string
 	Size     int64
 	Modified time.Time
 }
 
-// Bucket is safe for concurrent use. An object is there wholly or not at all.
+// Bucket is an object store. Writes are atomic, and all methods are safe for concurrent use.
 type Bucket interface {
-	// Put writes an object of unknown length, up to 160 GB. It takes 24 MiB into memory at most.
-	// When body fails there is no object, and Put returns its error.
+	// Put writes an object of unknown length, up to 160 GB, buffering at most 24 MiB. If reading body fails, Put
+	// creates no object and returns that error.
 	Put(ctx context.Context, name string, body io.Reader) error
-	// Create is Put for a small object that must not exist yet; ErrExists otherwise. One with the
-	// same content is no error: it may be of an earlier try whose answer was lost.
+	// Create writes a small object, or returns ErrExists if it already exists. An existing object with identical
+	// content is not an error, since it may come from an earlier attempt whose response was lost.
 	Create(ctx context.Context, name string, body []byte) error
-	// Get reads an object; ErrNotFound if there is none.
+	// Get opens an object for reading. It returns ErrNotFound if the object does not exist.
 	Get(ctx context.Context, name string) (io.ReadCloser, error)
-	// List calls each for all objects whose names begin with prefix, in the order of their names,
-	// until it returns an error, which List returns.
+	// List calls each for every object whose name starts with prefix, in name order. If each returns an error, List
+	// stops and returns it.
 	List(ctx context.Context, prefix string, each func(Object) error) error
-	// Folders returns what stands between prefix, which is empty or ends with a slash, and the next
-	// slash in the names of objects, in the order of these.
+	// ListDirs returns the names of the directories directly under prefix, in the order of their objects' names. prefix
+	// must be empty or end with a slash.
 	Folders(ctx context.Context, prefix string) ([]string, error)
-	// Delete removes an object. One that is not there is no error.
+	// Delete removes an object. A missing object is not an error.
 	Delete(ctx context.Context, name string) error
-	// String is the place for people, without credentials.
+	// String returns the location for display, without credentials.
 	String() string
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/bucket/buckettest"
 )
 
-// eachKind runs a test for a folder, for a bucket of a store, and for a folder in one.
+// forEachBackend runs a test against a directory, an S3 bucket, and a prefix in an S3 bucket.
 func eachKind(t *testing.T, test func(t *testing.T, b bucket.Bucket)) {
 	t.Run("folder", func(t *testing.T) { test(t, openFolder(t, t.TempDir())) })
 	t.Run("S3", func(t *testing.T) { test(t, buckettest.New(t).Open(t)) })
@@ -52,7 +52,7 @@ func TestWhatIsPutIsThereWhole(t *testing.T) {
 func TestAnObjectWhoseContentFailsIsNotThere(t *testing.T) {
 	eachKind(t, func(t *testing.T, b bucket.Bucket) {
 		for _, before := range []int{0, 21 << 20} {
-			// What libraries take for the end of a reader must not end an object.
+			// Libraries may treat io.ErrUnexpectedEOF as the end of the input, but it must fail the upload.
 			for _, broken := range []error{errors.New("broken"), io.ErrUnexpectedEOF} {
 				body := io.MultiReader(bytes.NewReader(make([]byte, before)), iotest.ErrReader(broken))
 				require.ErrorIs(t, b.Put(t.Context(), "half", body), broken)
@@ -145,7 +145,7 @@ func TestObjectsAreListedByName(t *testing.T) {
 
 func TestAllPagesOfAListAreRead(t *testing.T) {
 	b := buckettest.New(t).Open(t)
-	const more = 1002 // than a page has
+	const more = 1002 // more than one page
 	for i := range more {
 		require.NoError(t, b.Put(t.Context(), fmt.Sprintf("%04d", i), strings.NewReader("")))
 	}
@@ -209,7 +209,7 @@ func TestABrokenDownloadGoesOnWhereItWas(t *testing.T) {
 	require.Equal(t, 2, requests)
 }
 
-// Every call says what is wrong, so whoever reads a log knows what to do.
+// Every method must return an error that identifies the cause, so that the log is actionable.
 func TestWhatIsWrongWithAStore(t *testing.T) {
 	answer := func(status int, code string) func(w http.ResponseWriter, _ *http.Request) bool {
 		return func(w http.ResponseWriter, _ *http.Request) bool {

@@ -16,11 +16,11 @@ import (
 	"time"
 )
 
-// unfinished is the folder of what is being written. Names that begin like it are no objects.
+// tempDir is the directory for files that are being written. Its contents are not objects.
 const unfinished = ".unfinished"
 
-// folder is a bucket in a file system that may be shared by many machines. An object is written
-// aside, synced and renamed, so it is there wholly or not at all, also after a power cut.
+// dirBucket is a Bucket in a file system, which may be shared by many machines. Each object is written to a temporary
+// file, synced and renamed, so writes are atomic even across a power failure.
 type folder struct {
 	root string
 }
@@ -53,12 +53,12 @@ func (f *folder) Create(ctx context.Context, name string, body []byte) error {
 	return f.explain(name, err)
 }
 
-// write makes an object; place gives the finished file its name.
+// write writes body to a temporary file, and moves it into place with rename.
 func (f *folder) write(ctx context.Context, name string, body io.Reader, place func(from, to string) error) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	// A root that is missing is a volume that is not mounted: its content must not go beside it.
+	// A missing root means that the volume is not mounted. Creating it would put the data on the wrong file system.
 	if _, err := os.Stat(f.root); err != nil {
 		return err
 	}
@@ -91,7 +91,7 @@ func writeSynced(name string, body io.Reader) error {
 	return errors.Join(err, file.Close())
 }
 
-// moveTo gives a file its name. Delete may take the folder away in between, so it is tried again.
+// moveTo moves a file into place. It retries because a concurrent Delete may remove the target directory.
 func moveTo(to, from string, place func(from, to string) error) error {
 	var err error
 	for range 5 {
@@ -108,7 +108,7 @@ func moveTo(to, from string, place func(from, to string) error) error {
 	return syncFolder(filepath.Dir(to))
 }
 
-// renameNew is os.Rename that replaces nothing.
+// renameNoReplace is like os.Rename, but fails if the target exists.
 func renameNew(from, to string) error {
 	err := os.Link(from, to)
 	if err == nil {
@@ -117,14 +117,14 @@ func renameNew(from, to string) error {
 	if errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	// Some file systems have no links. There, of two that write at the same moment one may win twice.
+	// Some file systems lack hard links. This fallback is racy: two concurrent writers may both succeed.
 	if _, err := os.Lstat(to); err == nil {
 		return fs.ErrExist
 	}
 	return os.Rename(from, to)
 }
 
-// removeOld clears what was left by processes that ended while they wrote.
+// removeStaleTempFiles deletes the temporary files left by processes that crashed during a write.
 func removeOld(aside string) {
 	entries, err := os.ReadDir(aside)
 	if err != nil {
@@ -137,7 +137,7 @@ func removeOld(aside string) {
 	}
 }
 
-// makeFolder makes a folder and its parents so that they survive a power cut.
+// mkdirAllSynced durably creates a directory and its parents.
 func makeFolder(name string) error {
 	if _, err := os.Stat(name); !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -158,7 +158,7 @@ func syncFolder(name string) error {
 	}
 	err = dir.Sync()
 	if errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.ENOTSUP) {
-		err = nil // network file systems that keep names at once
+		err = nil // network file systems that persist directory changes immediately
 	}
 	return errors.Join(err, dir.Close())
 }
@@ -184,7 +184,7 @@ func (f *folder) Delete(_ context.Context, name string) error {
 	}
 	for p = filepath.Dir(p); p != f.root; p = filepath.Dir(p) {
 		if os.Remove(p) != nil {
-			break // something else is in it
+			break // not empty
 		}
 	}
 	return nil
@@ -195,7 +195,7 @@ func (f *folder) List(ctx context.Context, prefix string, each func(Object) erro
 	return f.list(ctx, dir, prefix, each)
 }
 
-// list goes through the objects below dir, which is empty or ends with a slash.
+// list visits the objects under dir, which is empty or ends with a slash.
 func (f *folder) list(ctx context.Context, dir, prefix string, each func(Object) error) error {
 	names, err := f.names(dir)
 	if err != nil {
@@ -221,7 +221,7 @@ func (f *folder) list(ctx context.Context, dir, prefix string, each func(Object)
 func (f *folder) tell(name string, each func(Object) error) error {
 	info, err := os.Stat(f.path(name))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // deleted since
+		return nil // deleted concurrently
 	}
 	if err != nil {
 		return f.explain(name, err)
@@ -229,8 +229,7 @@ func (f *folder) tell(name string, each func(Object) error) error {
 	return each(Object{Name: name, Size: info.Size(), Modified: info.ModTime()})
 }
 
-// names returns what is in a folder, folders with a slash at the end, in the order that whole
-// names of objects have.
+// names returns the entries of dir, with a trailing slash on subdirectories so that they sort like full object names.
 func (f *folder) names(dir string) ([]string, error) {
 	entries, err := os.ReadDir(f.path(dir))
 	if err = f.explain(dir, err); errors.Is(err, ErrNotFound) {
@@ -269,7 +268,7 @@ func (f *folder) Folders(_ context.Context, prefix string) ([]string, error) {
 
 func (f *folder) path(name string) string { return filepath.Join(f.root, filepath.FromSlash(name)) }
 
-// explain says which of the package's errors one of the file system is.
+// wrapError maps a file system error to one of the package's errors.
 func (f *folder) explain(name string, err error) error {
 	if err == nil {
 		return nil
@@ -293,7 +292,7 @@ func (f *folder) explain(name string, err error) error {
 	return fmt.Errorf("%s: %w: %w", f, kind, err)
 }
 
-// readerWithContext ends a long copy when nobody waits for it any more.
+// readerWithContext fails reads once its context is canceled.
 type readerWithContext struct {
 	ctx context.Context
 	r   io.Reader

@@ -8,29 +8,29 @@ import (
 	"strings"
 )
 
-// Options say where a bucket is and who asks for it.
+// Options specifies a bucket's location and credentials.
 type Options struct {
-	// URL is s3://BUCKET, s3://BUCKET/FOLDER or file:///FOLDER.
+	// URL is s3://BUCKET, s3://BUCKET/PREFIX or file:///DIRECTORY.
 	URL string
-	// Endpoint is the https:// address of an S3-compatible store; empty: that of AWS.
+	// Endpoint is the https:// address of an S3-compatible store. The default is AWS S3.
 	Endpoint string
-	// Region is asked for if it is empty.
+	// Region is detected automatically if it is empty.
 	Region string
-	// KMSKey is the key that the store encrypts with; empty: as the bucket says.
+	// KMSKey is the key for server-side encryption. If it is empty, the bucket's default applies.
 	KMSKey string
-	// Credentials is a folder with a file for each key, as a mounted Secret has them, and with
-	// ca.crt if the endpoint has a certificate of a private authority. Changes are taken up at
-	// once. Empty: what the environment, the pod's identity or the machine has.
+	// Credentials is a directory with one file per key, as in a mounted Secret, plus ca.crt if the endpoint uses a
+	// private CA. Changes take effect immediately. If it is empty, credentials come from the environment or the
+	// identity of the pod or machine.
 	Credentials string
 }
 
-// Open returns the bucket of a URL. It only looks at the options: whether the place is there, and
-// lets us in, is told by the first call.
+// Open returns the bucket that o describes. It only validates the options; a missing bucket or denied access is
+// reported by the first operation.
 func Open(o Options) (Bucket, error) {
 	u, err := url.Parse(o.URL)
 	if err != nil {
 		if e := (*url.Error)(nil); errors.As(err, &e) {
-			err = e.Err // without the URL, which may have a password
+			err = e.Err // drop the URL, which may contain a password
 		}
 		return nil, fmt.Errorf("the backup URL is invalid (%w): %s", err, howToWrite)
 	}
@@ -57,7 +57,7 @@ func Open(o Options) (Bucket, error) {
 
 const howToWrite = "use s3://BUCKET/PREFIX (with an endpoint, unless the store is AWS S3) or file:///DIRECTORY"
 
-// checkName refuses names that not every kind of bucket can keep.
+// checkName rejects names that some Bucket implementation cannot store.
 func checkName(name string) error {
 	if name == "" || len(name) > 1000 || path.Clean("/"+name) != "/"+name || strings.ContainsRune(name, 0) {
 		return fmt.Errorf("invalid object name %q", name)

@@ -18,20 +18,20 @@ import (
 )
 
 const (
-	// An object up to this size goes with one request.
+	// Objects smaller than this are uploaded in a single request.
 	smallObject = 4 << 20
-	// How often a request is tried, with pauses that grow to a second.
+	// Attempts per request, with a backoff of up to one second.
 	tries = 5
-	// The pause after a conflict between conditional writes is this, doubled for each attempt.
+	// Base delay after a conflict between conditional writes, doubled on each attempt.
 	conflictPause = 25 * time.Millisecond
 )
 
-// s3 is a bucket of an S3-compatible store, or a folder in one.
+// s3 is a Bucket backed by an S3-compatible bucket, or by a prefix within one.
 type s3 struct {
 	regional regionalClient
 	bucket   string
-	folder   string // empty, or with a slash at its end
-	place    string // for people
+	folder   string // empty, or ends with a slash
+	place    string // returned by String
 	seal     encrypt.ServerSide
 }
 
@@ -91,7 +91,7 @@ func parseEndpoint(endpoint string) (host string, secure bool, err error) {
 func (s *s3) String() string { return s.place }
 
 func (s *s3) options() minio.PutObjectOptions {
-	// MD5 is the only checksum that all stores know.
+	// MD5 is the only checksum that all stores support.
 	return minio.PutObjectOptions{ServerSideEncryption: s.seal, SendContentMd5: true, DisableMultipart: true}
 }
 
@@ -115,8 +115,8 @@ func (s *s3) Put(ctx context.Context, name string, body io.Reader) error {
 	return s.explain(name, err)
 }
 
-// source keeps the error of a reader, and wraps it: the library takes some errors for the end, and
-// would make an object of what came before.
+// errorTrackingReader records and wraps a reader's error. The S3 library treats some errors as the end of the input,
+// and would otherwise store a truncated object.
 type source struct {
 	r   io.Reader
 	err error

@@ -12,7 +12,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
-// credentialsOf returns the keys in a folder, or those that the environment leads to.
+// credentialsOf returns the credentials in a directory, or those from the environment if it is "".
 func credentialsOf(folder string) *credentials.Credentials {
 	if folder != "" {
 		return credentials.New(secretFolder(folder))
@@ -20,12 +20,11 @@ func credentialsOf(folder string) *credentials.Credentials {
 	return credentials.New(&found{Provider: provider()})
 }
 
-// secretFolder has a file for each key, as Kubernetes mounts a Secret. It is read for each request:
-// that costs microseconds, and a key that was changed counts at once.
+// secretDir is a directory with one file per key, as in a mounted Secret. It is read on every request, which takes
+// microseconds and makes rotated keys take effect immediately.
 type secretFolder string
 
-// The names that people and other tools give to the files, without '-', '_', '.' and AWS at the
-// beginning, in small letters.
+// Accepted file names, normalized to lower case without '-', '_', '.' or a leading "aws".
 var (
 	namesOfID     = []string{"accesskeyid", "accesskey", "rootuser"}
 	namesOfSecret = []string{"secretaccesskey", "secretkey", "accesssecretkey", "rootpassword"}
@@ -58,7 +57,7 @@ func (f secretFolder) IsExpired() bool { return true }
 
 func (f secretFolder) read() (map[string]string, error) {
 	dir := string(f)
-	// The kubelet exchanges all files at once by turning this link, so they fit each other.
+	// The kubelet updates all files atomically by swapping this symlink. Resolve it once to read a consistent set.
 	if data, err := filepath.EvalSymlinks(filepath.Join(dir, "..data")); err == nil {
 		dir = data
 	}
@@ -71,7 +70,7 @@ func (f secretFolder) read() (map[string]string, error) {
 		name := strings.TrimPrefix(strings.ToLower(strings.NewReplacer("-", "", "_", "", ".", "").Replace(e.Name())), "aws")
 		content, err := os.ReadFile(filepath.Join(dir, e.Name()))
 		if err != nil {
-			continue // a folder, or taken away since
+			continue // a directory, or deleted concurrently
 		}
 		files[name] = strings.TrimSpace(string(content))
 	}
@@ -87,7 +86,7 @@ func first(files map[string]string, names []string) string {
 	return ""
 }
 
-// provider looks where AWS's own tools look, in their order.
+// defaultProvider selects a credential source in the same order as the AWS tools.
 func provider() credentials.Provider {
 	has := func(name string) bool { return os.Getenv(name) != "" }
 	switch file := awsFile(); {
@@ -113,7 +112,7 @@ func awsFile() string {
 	return file
 }
 
-// found says in words that credentials could not be got.
+// wrappingProvider wraps a provider's errors in ErrAccessDenied, with an explanation.
 type found struct{ credentials.Provider }
 
 func (f *found) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
@@ -125,7 +124,7 @@ func (f *found) RetrieveWithCredContext(c *credentials.CredContext) (credentials
 	return v, err
 }
 
-// nobody stands for no credentials at all.
+// noCredentials is a provider that always fails.
 type nobody struct{}
 
 var errNobody = errors.New("AWS_EC2_METADATA_DISABLED is set")

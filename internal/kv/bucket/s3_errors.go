@@ -9,7 +9,7 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// kinds has the error codes of S3 and of stores that are compatible with it.
+// errorsByCode maps the error codes of S3 and compatible stores to the package's errors.
 var kinds = map[string]error{
 	"NoSuchKey":    ErrNotFound,
 	"NoSuchBucket": ErrNoBucket,
@@ -30,7 +30,7 @@ var kinds = map[string]error{
 	"XMinioStorageFull":              ErrFull,
 }
 
-// explain says which of the package's errors one of the store is.
+// wrapError maps an S3 error to one of the package's errors.
 func (s *s3) explain(name string, err error) error {
 	if err == nil {
 		return nil
@@ -82,7 +82,7 @@ func quote(r minio.ErrorResponse) string {
 	return fmt.Sprintf("%s %.500q", r.Code, r.Message)
 }
 
-// who names the key that was used, never the secret.
+// describeCredentials names the access key in use. It never includes the secret.
 func (s *s3) who() string {
 	v, err := s.regional.current.Load().GetCreds()
 	if err != nil || v.AccessKeyID == "" {

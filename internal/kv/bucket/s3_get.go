@@ -21,16 +21,16 @@ func (s *s3) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	return &download{s: s, ctx: ctx, name: name, etag: info.ETag, size: info.Size, body: body}, nil
 }
 
-// download reads an object, and asks for the rest of it when the connection breaks.
+// download reads an object, and resumes with a range request if the connection breaks.
 type download struct {
 	s      *s3
-	ctx    context.Context // of Get
+	ctx    context.Context // the context passed to Get
 	name   string
 	etag   string
 	size   int64
 	offset int64
 	body   io.ReadCloser
-	broken int // times since bytes came
+	broken int // consecutive failures without progress
 }
 
 func (d *download) Read(p []byte) (int, error) {
@@ -40,7 +40,7 @@ func (d *download) Read(p []byte) (int, error) {
 		switch {
 		case n > 0:
 			d.broken = 0
-			return n, nil // an error comes again
+			return n, nil // any error recurs on the next Read
 		case err == nil || err == io.EOF && d.offset >= d.size:
 			return 0, err
 		}
@@ -50,7 +50,7 @@ func (d *download) Read(p []byte) (int, error) {
 	}
 }
 
-// resume asks for what is left after an error.
+// resume requests the rest of the object after an error.
 func (d *download) resume(broken error) error {
 	d.broken++
 	if d.broken >= tries || d.ctx.Err() != nil {

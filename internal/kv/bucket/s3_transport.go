@@ -18,8 +18,8 @@ import (
 
 const (
 	connectTimeout = 10 * time.Second
-	// silence is how long a store may be without a sign of life before a request is tried anew.
-	// It joins the parts of large objects in this time.
+	// idleTimeout is how long a connection may be silent before the request is retried. It must allow for the store to
+	// assemble a large multipart upload.
 	silence = 2 * time.Minute
 )
 
@@ -31,7 +31,7 @@ func newTransport() *http.Transport {
 		TLSHandshakeTimeout: connectTimeout,
 		MaxIdleConnsPerHost: 32,
 		IdleConnTimeout:     time.Minute,
-		DisableCompression:  true, // what is stored packed is wanted packed
+		DisableCompression:  true, // return stored bytes unchanged
 	}
 }
 
@@ -43,7 +43,7 @@ func dial(ctx context.Context, network, address string) (net.Conn, error) {
 	return &attentive{conn}, nil
 }
 
-// attentive is a connection that fails when nothing has moved on it for a while.
+// idleTimeoutConn is a connection that fails after idleTimeout without traffic.
 type attentive struct{ net.Conn }
 
 func (a *attentive) Read(p []byte) (int, error) {
@@ -54,7 +54,8 @@ func (a *attentive) Write(p []byte) (int, error) {
 	return move(a, a.Conn.Write, p)
 }
 
-// move sets the deadline of both directions: an answer is waited for while a request is written.
+// withIdleDeadline extends the deadline and calls op. It extends both directions, because a read for the response is
+// already pending while the request is written.
 func move(a *attentive, by func([]byte) (int, error), p []byte) (int, error) {
 	if err := a.SetDeadline(time.Now().Add(silence)); err != nil {
 		return 0, err

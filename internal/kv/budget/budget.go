@@ -1,8 +1,8 @@
 // Package budget bounds the memory that a node spends on its clients: replies, request bodies, pub/sub backlog, scripts
-// and the tracking table. Together with the data it fits into the pod.
+// and the tracking table. The budget and the data together fit in the pod's memory.
 //
-// Each user of memory has a Hold. It reserves bytes before it allocates them, and releases them when it has dropped
-// them. Small allocations are not reserved, so ordinary commands never touch the budget.
+// Each consumer has an Account. It reserves bytes before allocating them and releases them afterwards. Small
+// allocations are not reserved, so ordinary commands never touch the budget.
 package budget
 
 import (
@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// Kind is what memory is used for.
+// Kind is a category of memory use.
 type Kind uint8
 
 // The kinds.
@@ -23,7 +23,7 @@ const (
 	Requests                // request bodies and commands queued by MULTI
 	Backlog                 // pub/sub, MONITOR and invalidation messages that clients have not read
 	Tracking                // the table of client-side caching
-	Kinds     = iota        // their number
+	Kinds     = iota        // number of kinds
 )
 
 // String returns the name used in metrics and INFO.
@@ -38,7 +38,7 @@ const (
 	MaxWait = 30 * time.Second
 
 	minCapacity = 16 << 20
-	// large is the size from which a reservation queues behind earlier ones, and released memory counts as garbage.
+	// largeBytes is the size from which a reservation queues behind earlier ones and released memory counts as garbage.
 	large = 2 << 20
 )
 
@@ -51,8 +51,8 @@ type Budget struct {
 	byKind  [Kinds]atomic.Int64
 	refused atomic.Uint64
 
-	// garbage is what was released in large pieces since the last forced collection. It is still resident, so it
-	// delays large reservations.
+	// garbage is the memory released in large blocks since the last forced GC. It is still resident, so it delays large
+	// reservations.
 	garbage    atomic.Int64
 	collecting atomic.Bool
 	collect    func()
@@ -63,13 +63,14 @@ type Budget struct {
 	queue   []*waiter // oldest first; guarded by mu
 }
 
-// New returns the budget of a node whose data may take memoryLimit bytes (0: no limit) and currently takes data().
+// New returns the budget for a node whose data is limited to memoryLimit bytes (0 for no limit). data returns the
+// current data size.
 func New(memoryLimit uint64, data func() uint64) *Budget {
 	return &Budget{limit: int64(min(memoryLimit, Unlimited)), data: data, collect: runtime.GC, maxWait: MaxWait}
 }
 
-// Capacity returns how many bytes may be reserved in total. The memory limit is three quarters of the pod; half of the
-// last quarter always belongs to the budget, which also borrows three quarters of what the data does not use.
+// Capacity returns how many bytes may be reserved in total. The memory limit is three quarters of the pod's memory. The
+// budget gets half of the remaining quarter, and borrows three quarters of the limit that the data does not use.
 func (b *Budget) Capacity() int64 {
 	if b.limit == 0 {
 		return Unlimited
@@ -116,7 +117,7 @@ func (b *Budget) Add(k Kind, n int64) {
 	}
 }
 
-// reserve takes n bytes if the total stays within most.
+// reserve reserves n bytes if the total stays within limit.
 func (b *Budget) reserve(k Kind, n, most int64) bool {
 	for {
 		used := b.used.Load()
@@ -130,8 +131,8 @@ func (b *Budget) reserve(k Kind, n, most int64) bool {
 	}
 }
 
-// reserveClean is reserve within the capacity. If only garbage is in the way of a large reservation, it starts a
-// collection, after which the waiters are served.
+// reserveOrCollect reserves n bytes within the capacity. If only garbage blocks a large reservation, it starts a GC and
+// retries the waiters afterwards.
 func (b *Budget) reserveClean(k Kind, n int64) bool {
 	capacity := b.Capacity()
 	if n < large {

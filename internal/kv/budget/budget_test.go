@@ -10,7 +10,7 @@ import (
 
 const mib = 1 << 20
 
-// full returns the budget of 128 MiB of a node whose data is at its limit, and counts its collections.
+// budgetAtDataLimit returns the 128 MiB budget of a node whose data is at its limit, and a counter of forced GCs.
 func full() (*Budget, *atomic.Int32) {
 	b, collections := New(768*mib, func() uint64 { return 768 * mib }), new(atomic.Int32)
 	b.collect = func() { collections.Add(1) }

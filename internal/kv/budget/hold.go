@@ -2,26 +2,27 @@ package budget
 
 import "sync/atomic"
 
-// closed is the value of Hold.held after Close.
+// closed is the value of Account.reserved after Close.
 const closed = -1
 
-// Hold is the part of a budget that one owner has reserved. It is safe for concurrent use and must not be copied after Init.
+// Account tracks the part of a budget that one owner has reserved. It is safe for concurrent use and must not be copied
+// after Init.
 type Hold struct {
 	budget *Budget
 	kind   Kind
 	held   atomic.Int64
 }
 
-// Init binds a zero Hold to a budget.
+// Init binds a zero Account to a budget.
 func (h *Hold) Init(b *Budget, k Kind) { h.budget, h.kind = b, k }
 
-// Budget returns the budget that the hold belongs to.
+// Budget returns the budget that the account belongs to.
 func (h *Hold) Budget() *Budget { return h.budget }
 
-// Held returns the bytes that are reserved.
+// Reserved returns the number of reserved bytes.
 func (h *Hold) Held() int64 { return max(0, h.held.Load()) }
 
-// Try reserves n more bytes if they are available now. A large reservation does not overtake those that wait.
+// TryReserve reserves n more bytes if they are available now. A large reservation does not overtake waiting ones.
 func (h *Hold) Try(n int64) bool {
 	b := h.budget
 	if h.Held()+n >= large && b.Waiting() > 0 || !b.reserveClean(h.kind, n) {
@@ -31,7 +32,8 @@ func (h *Hold) Try(n int64) bool {
 	return true
 }
 
-// Insist is Try for work that cannot wait: it overtakes waiters, and may overdraw the budget by an eighth.
+// TryOverdraw is like TryReserve, for work that cannot wait. It overtakes waiters and may overdraw the budget by an
+// eighth.
 func (h *Hold) Insist(n int64) bool {
 	capacity := h.budget.Capacity()
 	if !h.budget.reserve(h.kind, n, capacity+capacity/8) {
@@ -47,7 +49,7 @@ func (h *Hold) Force(n int64) {
 	h.keep(n)
 }
 
-// keep records bytes that were taken from the budget. A closed hold returns them at once.
+// record adds bytes taken from the budget to the account. A closed account returns them immediately.
 func (h *Hold) keep(n int64) {
 	for {
 		held := h.held.Load()
@@ -68,8 +70,8 @@ func (h *Hold) Release(n int64) {
 	}
 }
 
-// Detach takes up to n bytes off the hold and returns how many. They stay reserved until the caller returns them with
-// Budget.Add.
+// Detach removes up to n bytes from the account and returns how many. They stay reserved until the caller returns them
+// with Budget.Add.
 func (h *Hold) Detach(n int64) int64 {
 	for {
 		held := h.held.Load()
@@ -85,8 +87,8 @@ func (h *Hold) Detach(n int64) int64 {
 // ReleaseAll returns everything that is reserved.
 func (h *Hold) ReleaseAll() { h.Release(Unlimited) }
 
-// Close returns everything, and ends a Wait with ErrClosed. Later reservations are not counted, so work that outlives
-// its owner cannot leak.
+// Close releases all reserved bytes and fails a pending Wait with ErrClosed. Later reservations are not counted, so
+// work that outlives its owner cannot leak.
 func (h *Hold) Close() {
 	if held := h.held.Swap(closed); held > 0 {
 		h.budget.Add(h.kind, -held)

@@ -7,15 +7,15 @@ import (
 	"time"
 )
 
-// ErrClosed ends the wait of a hold that was closed.
+// ErrClosed is the result of a Wait on a closed account.
 var ErrClosed = errors.New("the client has disconnected")
 
-// Refusal says why memory was not granted. Its text is meant for clients.
+// Refusal is the error for a denied reservation. Its text is meant for clients.
 type Refusal struct {
 	Need, Capacity int64
 }
 
-// Temporary tells whether the same request can succeed when other clients have released their memory.
+// Temporary reports whether the request can succeed after other clients release their memory.
 func (r *Refusal) Temporary() bool { return r.Need <= r.Capacity }
 
 // Error implements error.
@@ -29,7 +29,7 @@ func (r *Refusal) Error() string {
 		"use smaller requests and replies, or give the node more memory", need, capacity)
 }
 
-// Refuse counts a refusal of a request that needs so many bytes, and returns it.
+// Refuse counts and returns a refusal of a request for need bytes.
 func (b *Budget) Refuse(need int64) *Refusal {
 	b.CountRefusal()
 	return &Refusal{Need: need, Capacity: b.Capacity()}
@@ -68,14 +68,15 @@ func (h *Hold) Wait(n int64, done func(error)) {
 	b.serve()
 }
 
-// Review serves the waiters again. The capacity follows the size of the data, so it is called periodically.
+// RetryWaiters retries the waiting reservations. Call it periodically, since the capacity changes with the size of the
+// data.
 func (b *Budget) Review() {
 	if b.Waiting() > 0 {
 		b.serve()
 	}
 }
 
-// serve ends every wait that can be granted or must be refused.
+// processQueue completes every wait that can be granted or must be refused.
 func (b *Budget) serve() {
 	b.mu.Lock()
 	ended := b.decide()
@@ -90,10 +91,10 @@ func (b *Budget) serve() {
 	}
 }
 
-// decide removes the waiters whose wait is over from the queue. The caller holds mu.
+// dequeueFinished removes and returns the waiters that were granted or refused. The caller holds mu.
 //
-// Waiters are served oldest first. Small ones may overtake, and so may those that already hold memory, which they release
-// only when they finish. If all of those are blocked by what they hold between them, the youngest is refused.
+// Waiters are served oldest first. Small ones may overtake, and so may those that already hold memory, which they
+// release only when they finish. If those deadlock on each other's memory, the youngest is refused.
 func (b *Budget) decide() (ended []*waiter) {
 	capacity, blocked := b.Capacity(), false
 	var pinned, smallest int64 = 0, Unlimited

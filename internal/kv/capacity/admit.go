@@ -8,18 +8,18 @@ const maxDelay = int64(10 * time.Second)
 // Demand is what a write adds to one partition, in bytes.
 type Demand struct {
 	Partition uint32
-	// Carried is the size of the write. It may replace as much, so it is never the reason for a refusal, as in Redis.
+	// Payload is the size of the write. It may replace as much data, so as in Redis it never causes a refusal.
 	Carried int64
-	// Growth is what the write adds beyond that. It has to fit.
+	// Growth is what the write adds beyond its payload. It must fit.
 	Growth int64
 }
 
 // Urgency says how long a write can wait.
 type Urgency struct {
-	// Since is when the write arrived, in milliseconds since the Unix epoch. What had expired by then is deleted before
-	// the write is refused.
+	// Since is when the write arrived, in Unix milliseconds. Keys that had expired by then are deleted before the write
+	// is refused.
 	Since int64
-	// Overdue is set if the write should be answered now.
+	// Overdue is set if the write cannot wait any longer.
 	Overdue bool
 }
 
@@ -33,14 +33,14 @@ const (
 	Refuse
 )
 
-// Resource is what a node can run out of.
+// Resource is something that a node can run out of.
 type Resource uint8
 
 // The resources.
 const (
 	Memory Resource = iota
 	Storage
-	// Log is the room on the volume for the log, until the next snapshot is complete.
+	// Log is the disk space available to the log until the next snapshot is complete.
 	Log
 	// Pinned is the memory that open snapshots keep from being freed.
 	Pinned
@@ -50,28 +50,29 @@ const (
 type Verdict struct {
 	Outcome  Outcome
 	Resource Resource
-	Node     string // its name
-	// Used is the live memory or the data on the volume, and Limit how large that may be.
+	Node     string // node name
+	// Used is the live memory or the data on the volume, and Limit its maximum.
 	Used, Limit int64
 	// Growth is what the write would add to the node.
 	Growth int64
 }
 
-// overshootShare: writes in flight may together exceed a limit by 1/overshootShare. Without that, overwrites on an
-// almost full node would go one at a time.
+// Writes in flight may together exceed a limit by 1/overshootShare. Otherwise overwrites on an almost full node would
+// be serialized.
 const overshootShare = 64
 
-// staleReports is how many reports of a leader may be in flight while the others still count on the room that it has used.
+// staleReports is how many of a leader's reports may be in flight, during which other leaders still count on capacity
+// that it has used.
 const staleReports = 3
 
-// logShares: a tight volume grants 1/logShares of its log room in each logPeriod, and at least minLogGrant bytes.
+// A tight volume grants 1/logShares of its log headroom in each logPeriod, and at least minLogGrant bytes.
 const (
 	logShares   = 16
 	minLogGrant = 64 << 10
 )
 
-// TryReserve admits writes of so many bytes in all to a partition that this node leads, if every node has ample room.
-// Otherwise each needs a call of Admit.
+// TryReserve is the fast path of Admit. It admits writes totaling bytes to a partition that this node leads if every
+// node has ample headroom. Otherwise the caller must call Admit for each write.
 func (l *Ledger) TryReserve(partition uint32, bytes int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -93,8 +94,8 @@ func (l *Ledger) reserve(partition uint32, bytes int64) {
 	l.credit, l.stale = l.credit-bytes, true
 }
 
-// Admit decides about a write to a partition that this node leads. An admitted write counts as in flight until Update
-// says otherwise.
+// Admit decides whether to accept a write to a partition that this node leads. An admitted write counts as in flight
+// until Update replaces the reservation.
 func (l *Ledger) Admit(now int64, d Demand, u Urgency) Verdict {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -109,7 +110,7 @@ func (l *Ledger) Admit(now int64, d Demand, u Urgency) Verdict {
 			n.inFlight, n.unreported, n.logged = n.inFlight+bytes, n.unreported+bytes, n.logged+d.Carried
 		}
 	}
-	l.stale = false // judge has renewed the projections, and the loop has kept them current
+	l.stale = false // evaluate refreshed the projections, and the loop kept them current
 	return v
 }
 
@@ -120,8 +121,8 @@ func (l *Ledger) Check(now int64, d Demand, u Urgency) Verdict {
 	return l.judge(now, []Demand{d}, u)
 }
 
-// Hold decides about a transaction that this node coordinates. The growth of an admitted one counts as in flight until
-// Release.
+// ReserveTxn decides whether to accept a transaction that this node coordinates. If admitted, its growth counts as in
+// flight until ReleaseTxn.
 func (l *Ledger) Hold(now int64, demands []Demand, u Urgency) (v Verdict) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -141,7 +142,7 @@ func (l *Ledger) Hold(now int64, demands []Demand, u Urgency) (v Verdict) {
 	return v
 }
 
-// Release ends a Hold.
+// ReleaseTxn ends a reservation made by ReserveTxn.
 func (l *Ledger) Release(demands []Demand) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -153,7 +154,7 @@ func (l *Ledger) Release(demands []Demand) {
 	l.stale = true
 }
 
-// Storage returns the data on this node's volume and how large it may be, as a verdict about a write that adds nothing.
+// Storage returns the data size and limit of this node's volume, as the verdict on a write that adds nothing.
 func (l *Ledger) Storage(now int64) Verdict {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -169,7 +170,7 @@ func (l *Ledger) Storage(now int64) Verdict {
 	return v
 }
 
-// judge returns the worst verdict of the nodes that a write concerns.
+// evaluate returns the worst verdict among the nodes that replicate the write.
 func (l *Ledger) judge(now int64, demands []Demand, u Urgency) (worst Verdict) {
 	l.project(now)
 	for _, n := range l.nodes {
@@ -208,8 +209,8 @@ func (n *node) judgeGauge(g gauge, d Demand, u Urgency) Verdict {
 		}
 		return n.refusal(g, d.Growth)
 	}
-	// A write that fits goes when it is alone. Beside others it needs room for all of them. Other leaders fill the same
-	// room, so between two reports each takes only a share of it.
+	// A write that fits is admitted if no others are in flight; otherwise all of them must fit together. Other leaders
+	// use the same headroom, so each takes only a share of it between reports.
 	room, bytes := (g.limit+g.limit/overshootShare-g.used)/g.weight, d.Carried+d.Growth
 	if n.inFlight > 0 && n.inFlight+bytes > room || n.leaders > 1 && n.unreported > 0 && n.unreported+bytes > room/(staleReports*n.leaders) {
 		return Verdict{Outcome: Wait}
@@ -220,7 +221,7 @@ func (n *node) judgeGauge(g gauge, d Demand, u Urgency) Verdict {
 func (n *node) refusal(g gauge, growth int64) Verdict {
 	v := Verdict{Outcome: Refuse, Resource: g.resource, Node: n.Name, Used: g.used, Limit: g.limit, Growth: growth}
 	if g.resource == Storage {
-		// The limit includes the second snapshot of the largest replica; state it for the data alone.
+		// The limit includes the second snapshot of the largest replica; scale it to the data alone.
 		if v.Used = n.data; g.limit > 0 {
 			v.Limit = int64(float64(g.limit) * float64(n.data+1) / float64(g.used+2))
 		}
@@ -228,7 +229,7 @@ func (n *node) refusal(g gauge, growth int64) Verdict {
 	return v
 }
 
-// judgeLog spreads the room that a tight volume has for its log over the time that its snapshot takes.
+// checkLog spreads a tight volume's log headroom over the time that its snapshot takes.
 func (n *node) judgeLog(now int64, u Urgency, isSelf bool) Verdict {
 	switch {
 	case !n.Disk.Tight:
@@ -243,7 +244,7 @@ func (n *node) judgeLog(now int64, u Urgency, isSelf bool) Verdict {
 	return Verdict{}
 }
 
-// judgeGarbage slows writes down while snapshots pin too much. It refuses one only to keep the process alive.
+// checkGarbage throttles writes while snapshots pin too much memory. It refuses one only to avoid an OOM kill.
 func (l *Ledger) judgeGarbage(now int64, u Urgency) Verdict {
 	switch h := &l.heap; {
 	case !h.mustSlowDown(now):
@@ -255,14 +256,14 @@ func (l *Ledger) judgeGarbage(now int64, u Urgency) Verdict {
 	return Verdict{}
 }
 
-// Delay tracks how long a write has waited for room. The zero value is a write that has not been looked at.
+// Delay tracks how long a write has waited for capacity. The zero value has not started waiting.
 type Delay struct {
 	since int64 // see Urgency.Since
 	until int64
 }
 
-// Begin starts the wait, unless it has started. wall is in milliseconds since the Unix epoch. The write may wait for
-// two thirds of the time to its deadline, so that it can still be executed.
+// Begin starts the wait if it has not started. wall is in Unix milliseconds. The write may wait for two thirds of the
+// time to its deadline, which leaves time to execute it.
 func (d *Delay) Begin(now, wall, deadline int64) {
 	if d.until == 0 {
 		d.since, d.until = wall, now+min((deadline-now)/3*2, maxDelay)

@@ -6,28 +6,28 @@ import (
 )
 
 // A volume holds one snapshot of each replica, a second snapshot of one replica while that is being written, and the
-// log. Only a new snapshot frees log or deleted data, so there must always be room for one:
+// log. Only a new snapshot frees log space or deleted data, so there must always be space for one:
 //
 //	| ballast | snapshots | new snapshot | log | free for the log | 2 segments |
 const (
-	// spareSegments stay free for deletes and for the writes that are admitted before a leader hears of a full volume.
+	// spareSegments stay free for deletes and for writes admitted before a leader learns that the volume is full.
 	spareSegments = 2
-	// The data leaves the log at least minLogSegments and 1/minLogShare of the volume.
+	// At least minLogSegments plus 1/minLogShare of the volume are reserved for the log.
 	minLogSegments = 2
 	minLogShare    = 16
-	// capacityMemory is for how long a volume counts with the largest capacity that was seen. File systems report the
-	// blocks of a deleted file as free only a moment later.
+	// capacityWindow is the period over which the largest measured capacity is used, because file systems report the
+	// blocks of a deleted file as free with a delay.
 	capacityMemory = int64(time.Second)
 )
 
-// Disk is what a volume has room for, in bytes.
+// Disk holds the limits of a volume, in bytes.
 type Disk struct {
-	// Known is false if the size of the volume is not.
+	// Known is false if the size of the volume is unknown.
 	Known bool
-	// DataLimit bounds the data of all replicas plus, once more, the data of the largest. It is negative if other files
-	// leave too little room even for the log.
+	// DataLimit bounds the data of all replicas, with the largest counted twice. It is negative if other files leave
+	// too little space even for the log.
 	DataLimit int64
-	// Tight is set if the log must be compacted soon. LogRoom is then how much it may grow until that is done.
+	// Tight is set if the log must be compacted soon. LogHeadroom is then how much it may grow in the meantime.
 	Tight   bool
 	LogRoom int64
 }
@@ -36,8 +36,8 @@ type Disk struct {
 type Files struct {
 	// Capacity is the free space plus all files of the node.
 	Capacity int64
-	// Snapshots are the current ones. Log is the segments that must stay until a replica writes a new snapshot, and
-	// Retained those that the log could give up now.
+	// Snapshots is the size of the current snapshots. Log is the size of the segments needed until a replica writes a
+	// new snapshot, and Retained that of the segments that could be deleted now.
 	Snapshots, Log, Retained int64
 	// Segment and Ballast are the log's settings.
 	Segment, Ballast int64
@@ -47,20 +47,21 @@ type Files struct {
 
 // Volume turns measurements into limits. The zero value is ready to use.
 type Volume struct {
-	highest, next int64 // capacities: the largest in the last period and this one, and in this one
+	highest, next int64 // largest capacity in the last two periods, and in the current one
 	since         int64 // start of this period
 }
 
-// Plan is the use of a volume until the next measurement.
+// Plan holds the limits of a volume until the next measurement.
 type Plan struct {
 	Disk
-	// Room is how much the log may grow before it takes space that a snapshot needs. It can be negative.
+	// LogHeadroom is how much the log may grow before it takes space that a snapshot needs. It can be negative.
 	Room int64
-	// Trim is set if the log should give up the segments that it only retains.
+	// Trim is set if the log should delete its retained segments.
 	Trim bool
 }
 
-// SnapshotRoom returns the space for a new snapshot if the log gives up all but its needed segments and the next one.
+// SnapshotSpace returns the space available for a new snapshot if the log keeps only its needed segments and the next
+// one.
 func (f Files) SnapshotRoom() int64 { return f.Capacity - f.Snapshots - f.Log - f.Segment }
 
 // Plan returns the limits of the volume. largest is the data of the node's largest replica.

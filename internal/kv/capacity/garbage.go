@@ -5,20 +5,20 @@ import (
 	"time"
 )
 
-// Garbage may fill the memory that live data leaves below the limit, and at least 1/minGarbageShare of the limit. Of
-// this allowance, in eighths:
+// The garbage allowance is the memory between the live data and the limit, and at least 1/minGarbageShare of the limit.
+// The thresholds below are in eighths of the allowance.
 const (
 	minGarbageShare = 20
-	// compactTo is what writes compact down to.
+	// compactTo is the target of the compaction that accompanies writes.
 	compactTo = 3
-	// Above collectAbove, stores compact without writes, and snapshots hurry.
+	// Above collectAbove, stores compact even without writes, and snapshots are not paced.
 	collectAbove = 4
-	// Above slowAbove, while a snapshot pins garbage, the node applies writes more and more slowly. It gives out half
-	// of the remaining allowance in slowHalf, two thirds in twice that time, and so on. So it never stalls, and never
-	// exceeds the allowance, however long the snapshot takes.
+	// Above slowAbove, while a snapshot pins garbage, the node increasingly throttles writes. It grants half of the
+	// remaining allowance within slowHalf, two thirds within twice that time, and so on. It therefore never stalls and
+	// never exceeds the allowance, however long the snapshot takes.
 	slowAbove = 5
 	slowHalf  = int64(time.Second)
-	// starvedAfter is when slowing down writes for a backup stops being reasonable.
+	// starvedAfter is how long writes may reasonably be throttled for a backup.
 	starvedAfter = int64(3 * time.Second)
 )
 
@@ -29,13 +29,13 @@ type Garbage struct {
 	Frozen, Compactable bool
 }
 
-// Pressure tells replicas how hard to work for memory.
+// Pressure tells replicas how aggressively to reclaim memory.
 type Pressure struct {
-	// Divisor: dead records should take at most 1/Divisor of a store.
+	// Divisor limits dead records to 1/Divisor of a store.
 	Divisor int
 	// Collect is set if garbage should be freed now, without waiting for writes.
 	Collect bool
-	// NearlyFull is set if some node of the cluster is close to refusing writes, so expired keys should go at once.
+	// NearlyFull is set if any node is close to refusing writes, so expired keys should be deleted immediately.
 	NearlyFull bool
 }
 
@@ -50,14 +50,14 @@ type Usage struct {
 type heap struct {
 	Usage
 	footprint           atomic.Int64 // Live plus Garbage
-	frozen, compactable int          // replicas
-	// slowed is set since slowedAt, when there were slowedFrom bytes of garbage.
+	frozen, compactable int          // numbers of replicas
+	// If throttled is set, throttling began at throttledAt with throttledFrom bytes of garbage.
 	slowed               bool
 	slowedAt, slowedFrom int64
 	blockedAt            int64 // when a write last had to wait
 }
 
-// add counts a replica in, or out if sign is -1.
+// add adds a replica to the totals, or subtracts it if sign is -1.
 func (h *heap) add(r *local, sign int) {
 	h.Live += int64(sign) * r.Live
 	h.Garbage += int64(sign) * r.garbage.Bytes
@@ -69,7 +69,7 @@ func (h *heap) add(r *local, sign int) {
 	}
 }
 
-// publish follows a change of the totals.
+// publish updates the derived values after the totals have changed.
 func (h *heap) publish() {
 	h.Peak, h.slowed = max(h.Peak, h.Live), h.slowed && h.frozen > 0
 	h.footprint.Store(h.Live + h.Garbage)
@@ -86,7 +86,7 @@ func (h *heap) divisor() int {
 	return int(min(h.Live/(h.allowance()/8*compactTo), 1000)) + 1
 }
 
-// mustSlowDown tells whether writes have to wait for a snapshot to make progress.
+// shouldThrottle reports whether writes must wait for a snapshot to make progress.
 func (h *heap) mustSlowDown(now int64) bool {
 	if h.frozen == 0 || !h.isAbove(slowAbove) {
 		h.slowed = false
@@ -104,7 +104,7 @@ func (h *heap) mustSlowDown(now int64) bool {
 	return true
 }
 
-// isExhausted tells whether the process is about to be killed: a container has 4/3 of the limit.
+// isExhausted reports whether the process is close to an OOM kill. A container has 4/3 of the limit.
 func (h *heap) isExhausted() bool { return h.Limit > 0 && h.Live+h.Garbage > h.Limit+h.Limit/6 }
 
 // Usage returns the memory of this node's replicas.
@@ -117,29 +117,29 @@ func (l *Ledger) Usage() Usage {
 // Footprint returns the live memory plus the garbage of this node's replicas. It takes no lock.
 func (l *Ledger) Footprint() uint64 { return uint64(l.heap.footprint.Load()) }
 
-// MayApply tells whether followers may apply entries now. If not, their logs keep them until a snapshot has released
-// its garbage; the leader does not wait for that.
+// MayApply reports whether followers may apply entries now. If not, the entries stay in their logs until a snapshot
+// releases its garbage; the leader is not delayed.
 func (l *Ledger) MayApply(now int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return !l.heap.mustSlowDown(now)
 }
 
-// MaySnapshot tells whether now is a good time to begin a snapshot, which pins the garbage that exists.
+// MaySnapshot reports whether now is a good time to start a snapshot, which pins the existing garbage.
 func (l *Ledger) MaySnapshot() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.self.Disk.Tight || l.heap.compactable == 0 || !l.heap.isAbove(collectAbove)
 }
 
-// SnapshotsShouldHurry tells whether writes wait, or soon will, for open snapshots to end.
+// SnapshotsAreUrgent reports whether writes are waiting, or soon will be, for open snapshots to finish.
 func (l *Ledger) SnapshotsShouldHurry() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.self.Disk.Tight || l.heap.isAbove(collectAbove)
 }
 
-// IsStarved tells whether open snapshots have been slowing writes down for several seconds.
+// IsStarved reports whether open snapshots have been throttling writes for several seconds.
 func (l *Ledger) IsStarved() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

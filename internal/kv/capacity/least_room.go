@@ -2,7 +2,8 @@ package capacity
 
 import "math"
 
-// LeastRoom is Room for any partition. It is cheap enough to ask for every command: it takes the peers as they were last projected.
+// MinHeadroom returns the smallest Headroom of any partition. It uses the last projections of the peers, so it is cheap
+// enough to call for every command.
 func (l *Ledger) LeastRoom() int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -9,30 +9,30 @@ import (
 )
 
 const (
-	// A node reports when something has changed, at most every reportGap, and at least every reportInterval.
+	// A node reports changes at most every minReportInterval, and reports at least every reportInterval.
 	reportGap      = int64(10 * time.Millisecond)
 	reportInterval = int64(time.Second)
-	// A report counts for reportLife. What it says about writes in flight counts for reportFresh.
+	// A report is valid for reportTTL, and its in-flight writes for reportFresh.
 	reportLife  = int64(5 * time.Second)
 	reportFresh = int64(300 * time.Millisecond)
-	// largeShrink is how many freed bytes are reported at once, whatever the gap.
+	// largeShrink is the number of freed bytes that triggers an immediate report.
 	largeShrink = 256 << 10
-	// logPeriod is the period for which a tight volume grants a part of its log room.
+	// logPeriod is the period for which a tight volume grants a share of its log headroom.
 	logPeriod = int64(100 * time.Millisecond)
 )
 
-// Ledger keeps the capacity of this node and of its peers. It is safe for concurrent use.
+// Ledger tracks the capacity of this node and its peers. It is safe for concurrent use.
 type Ledger struct {
 	mu       sync.Mutex
 	heap     heap
 	replicas map[uint32]*local
-	held     map[uint32]int64 // by partition; see Hold
+	held     map[uint32]int64 // by partition; see ReserveTxn
 	self     node
 	nodes    []*node // self, then the peers by ID
 
-	// stale is set if something has changed since the projections were made.
+	// stale is set if the projections are out of date.
 	stale bool
-	// credit is how many bytes can be admitted to any partition without a look at the projections.
+	// credit is how many bytes can be admitted to any partition without consulting the projections.
 	credit     int64
 	nearlyFull bool
 	periodAt   int64 // start of the logPeriod
@@ -42,14 +42,14 @@ type Ledger struct {
 	urgent bool // the next report does not wait for reportGap
 }
 
-// local is a replica on this node.
+// localReplica is a replica on this node.
 type local struct {
 	Replica
 	garbage  Garbage
 	reported int64 // Data plus Reserved in the last report
 }
 
-// node is the last report of a node, and what follows from all reports.
+// node is a node's last report and its projection.
 type node struct {
 	Report
 	id      string
@@ -58,7 +58,7 @@ type node struct {
 	projection
 }
 
-// New returns the ledger of a node with a name and a memory limit; 0 is no limit.
+// New returns the ledger for the named node. A memoryLimit of 0 means no limit.
 func New(name string, memoryLimit int64) *Ledger {
 	l := &Ledger{replicas: map[uint32]*local{}, held: map[uint32]int64{}, stale: true}
 	l.self.Name, l.nodes = name, []*node{&l.self}
@@ -82,8 +82,8 @@ func (l *Ledger) SetDisk(d Disk) {
 	}
 }
 
-// Update records the state of a replica on this node. Its Reserved replaces what Admit has added. freed is true if peers
-// may be refusing writes for room that is free now, so that a report should go out at once.
+// Update records the state of a local replica. r.Reserved replaces the reservations made by Admit. freed is true if
+// peers may be refusing writes for capacity that is now free, in which case a report should be sent immediately.
 func (l *Ledger) Update(r Replica, g Garbage) (p Pressure, freed bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -96,7 +96,7 @@ func (l *Ledger) Update(r Replica, g Garbage) (p Pressure, freed bool) {
 		l.stale = true
 	}
 	if released := max(own.Reserved-r.Reserved, 0); r.Live-own.Live > released {
-		l.credit -= r.Live - own.Live - released // more than it was admitted for
+		l.credit -= r.Live - own.Live - released // growth beyond the reservation
 	}
 	if l.nearlyFull && r.Leader {
 		large := own.reported-r.Data-r.Reserved >= largeShrink || r.Due == 0 && own.Due != 0
@@ -129,7 +129,7 @@ func (l *Ledger) Replicas() []Replica {
 	return slices.Clone(l.self.Replicas)
 }
 
-// listOwn brings self.Replicas up to date.
+// refreshLocalReplicas brings self.Replicas up to date.
 func (l *Ledger) listOwn() {
 	list := l.self.Replicas[:0]
 	for _, own := range l.replicas {

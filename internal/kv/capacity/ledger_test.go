@@ -67,7 +67,7 @@ func TestWritesInFlightAddUp(t *testing.T) {
 	require.Equal(t, Admit, l.Admit(0, Demand{Growth: 29 * mib}, Urgency{}).Outcome)
 }
 
-// Five leaders fill one node as fast as they may, and hear of each other two rounds late.
+// Five leaders fill one node as fast as they are allowed to, and see each other's reports two rounds late.
 func TestLeadersShareTheRoomOfAFollower(t *testing.T) {
 	const leaders, limit = 5, 64 * mib
 	ledgers, sizes, reports := make([]*Ledger, leaders), make([]int64, leaders), make([]Report, leaders)

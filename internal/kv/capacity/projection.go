@@ -5,24 +5,24 @@ import (
 	"slices"
 )
 
-// projection is what a node holds once it has applied all that the leaders of its partitions have.
+// projection is a node's usage once it has caught up with the leaders of its partitions.
 type projection struct {
-	partitions    []uint32 // whose writes it takes, sorted
+	partitions    []uint32 // those it replicates, sorted
 	memory        int64
 	data, largest int64 // on disk: of all replicas, and of the largest
-	inFlight      int64 // admitted by any leader, and not applied there
-	unreported    int64 // growth of the partitions that this node leads, of which the other leaders have not heard
-	leaders       int64 // nodes that lead its partitions
+	inFlight      int64 // admitted by any leader and not yet applied there
+	unreported    int64 // growth of locally led partitions that has not been reported yet
+	leaders       int64 // number of nodes that lead its partitions
 	due           int64 // see Replica.Due
 }
 
-// leader is a partition as its leader has it.
+// leader is a partition's leader replica and its node.
 type leader struct {
 	*Replica
 	node *node
 }
 
-// project renews the projections and the credit if something has changed.
+// project recomputes the projections and the credit if they are stale.
 func (l *Ledger) project(now int64) {
 	if !l.stale {
 		return
@@ -87,7 +87,7 @@ func (l *Ledger) projectNode(now int64, n *node, leaders map[uint32]leader) {
 	n.projection = p
 }
 
-// liveAt estimates the memory of a replica when it has so much data.
+// liveAt estimates the live memory of r at the given data size.
 func liveAt(r *Replica, data int64) int64 {
 	if data >= r.Data {
 		return r.Live + data - r.Data
@@ -105,7 +105,7 @@ type gauge struct {
 	resource    Resource
 	limited     bool
 	used, limit int64
-	weight      int64 // how often a new byte may count
+	weight      int64 // how many times a new byte may count
 }
 
 func (n *node) storage() gauge {
@@ -116,8 +116,8 @@ func (n *node) gauges() [2]gauge {
 	return [2]gauge{n.storage(), {resource: Memory, limited: n.MemoryLimit > 0, used: n.memory, limit: n.MemoryLimit, weight: 1}}
 }
 
-// Room returns how many more bytes of memory the fullest node with a replica of the partition can give to live data.
-// It is negative if a node is over its limit, and math.MaxInt64 if none has a limit.
+// Headroom returns how many more bytes of live data fit in memory on the fullest node that replicates the partition. It
+// is negative if a node is over its limit, and math.MaxInt64 if none has a limit.
 func (l *Ledger) Room(now int64, partition uint32) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 )
 
-// Report is what a node tells the others about its capacity.
+// Report describes a node's capacity to its peers.
 type Report struct {
 	Name        string
 	MemoryLimit int64 // 0: none
@@ -16,7 +16,7 @@ type Report struct {
 // Replica is the size of one replica, in bytes.
 type Replica struct {
 	Partition uint32
-	// Member is false for a replica that takes no more writes. Leader is set on the partition's leader.
+	// Member is false for a replica that no longer receives writes. Leader is set on the partition's leader.
 	Member, Leader bool
 	// Data is about the size of a snapshot; Live is the memory in use, without garbage.
 	Data, Live int64
@@ -37,10 +37,10 @@ const reportMagic = "RKVROOM1"
 // The flags of a replica are Member, Leader and Estimated, from the lowest bit up, and then Splits.
 const estimatedBit, splitsShift = 1 << 2, 3
 
-// maxFigure bounds sizes in a report, so that sums cannot overflow.
+// maxReportedSize bounds the sizes in a report, so that sums cannot overflow.
 const maxFigure = 1 << 50
 
-// Encode returns the report as it is sent.
+// Encode returns the wire form of the report.
 func (r *Report) Encode() []byte {
 	b := append(binary.AppendVarint([]byte(reportMagic), int64(len(r.Name))), r.Name...)
 	put := func(values ...int64) {

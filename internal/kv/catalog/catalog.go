@@ -1,7 +1,7 @@
-// Package catalog puts all families of commands into one table, and has those that the server
-// itself answers: about connections, the server and the cluster.
+// Package catalog collects all command families into one table. It also defines the specs of the connection, server and
+// cluster commands, which the server answers itself.
 //
-// To add a family, name its Commands below.
+// To add a family, list its Commands below.
 package catalog
 
 import (
@@ -21,7 +21,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/types/waiting"
 )
 
-// Commands are all commands of this build.
+// Commands is the table of all commands in this version.
 var Commands = command.NewTable(
 	strings.Commands, hashes.Commands, lists.Commands, sets.Commands, sortedsets.Commands, sorting.Commands, waiting.Commands, keys.Commands,
 	hyperloglog.Commands, geo.Commands, streams.Commands, scripts.Commands,
@@ -29,8 +29,8 @@ var Commands = command.NewTable(
 	command.Transactions, command.Databases, command.Together, command.Splitting, command.Taking, operations.Commands, scripts.Internal, keys.Swapping,
 )
 
-// anytime are the flags of commands that need no data and no password.
+// anytime holds the flags of commands that need neither data nor a password.
 const anytime = command.Loading | command.Stale | command.Fast | command.NoScript | command.AllowBusy
 
-// administration are those of most commands that look at the server or change it.
+// administration holds the flags of most commands that inspect or configure the server.
 const administration = command.Admin | command.NoScript | command.Loading | command.Stale

@@ -115,8 +115,8 @@ var clusterQuestions = []*command.Spec{
 	},
 }
 
-// clusterChanges are refused: the coordinator decides who is a member and who holds
-// which slots.
+// clusterChanges lists the subcommands that are rejected because the coordinator manages membership and slot
+// assignment.
 var clusterChanges = []*command.Spec{
 	clusterChange("addslots", "slot [slot ...]", -3, "3.0.0", "Assigns hash slots to the node."),
 	clusterChange("addslotsrange", "start-slot end-slot [start-slot end-slot ...]", -4, "7.0.0", "Assigns hash slot ranges to the node."),

@@ -4,10 +4,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// foreignCommands are how lines of an HTTP request begin. A web page can have the browser of
-// its reader send one to any address that the browser reaches, with lines of the page's choice
-// in it. So a client that sends such a line is cut off before the next one is looked at. The
-// first line of a request that can carry others is POST; all requests have a line for the host.
+// foreignCommands lists words that start the lines of an HTTP request, to prevent cross-protocol scripting. A web page
+// can make a browser send a request containing arbitrary lines to any address the browser can reach, so a client that
+// sends one of these words is disconnected before its next line is read. A request that can carry such lines starts
+// with POST, and every request has a Host header.
 var foreignCommands = []*command.Spec{
 	{Name: "post", Arity: -1, Flags: anytime | command.NoAuth | command.NoMulti | command.Internal | command.Foreign, Group: "connection"},
 	{Name: "host:", Arity: -1, Flags: anytime | command.NoAuth | command.NoMulti | command.Internal | command.Foreign, Group: "connection"},

@@ -2,7 +2,7 @@ package catalog
 
 import "github.com/ringkv/ringkv/internal/kv/command"
 
-// listening are the flags of commands that change what messages a connection gets.
+// listening holds the flags of commands that change a connection's subscriptions.
 const listening = command.PubSub | command.NoScript | command.Loading | command.Stale
 
 var (

@@ -2,46 +2,44 @@ package cluster
 
 import "context"
 
-// AccessMode says whom a cluster serves.
+// AccessMode determines whether clients must authenticate.
 type AccessMode string
 
 // The access modes.
 const (
-	// AccessOpen: everybody, with all rights. It is what a cluster has that was never told of
-	// users.
+	// AccessOpen gives every client all permissions. It is the mode of a cluster whose users were never configured.
 	AccessOpen AccessMode = "Open"
-	// AccessOptional: logins are checked, and who sends none is served as if it were Open.
+	// AccessOptional checks logins, and treats clients that do not log in as in AccessOpen.
 	AccessOptional AccessMode = "Optional"
-	// AccessRequired: who has logged in, with the rights of that user.
+	// AccessRequired serves only authenticated clients, with their user's permissions.
 	AccessRequired AccessMode = "Required"
 )
 
-// ChangeUsers changes who may use the cluster. All of one change comes into force together,
-// or nothing of it.
+// ChangeUsers is an atomic change of the cluster's users and access mode.
 type ChangeUsers struct {
 	ClusterID string `json:"clusterID"`
-	// By is who asks, for the audit log, such as "operator" or a user's name.
+	// By identifies the requester in the audit log, such as "operator" or a user name.
 	By string `json:"by,omitempty"`
-	// Mode is the access mode from now on; empty: as it is.
+	// Mode is the new access mode, or empty to keep the current one.
 	Mode   AccessMode `json:"mode,omitempty"`
 	Set    []SetUser  `json:"set,omitempty"`
-	Delete []string   `json:"delete,omitempty"` // names; one that is not there is no error
+	Delete []string   `json:"delete,omitempty"` // user names; unknown ones are ignored
 }
 
-// SetUser makes a user or changes one.
+// SetUser creates or updates a user.
 type SetUser struct {
 	Name string `json:"name"`
-	// Rules are those of ACL SETUSER, applied in order to the user as he is. "reset" as the
-	// first one makes him what the others say, whatever he was.
+	// Rules are ACL SETUSER rules, applied in order to the existing user. Start with "reset" to replace the user
+	// entirely.
 	Rules []string `json:"rules"`
-	// Owner is who declares the user, such as "KVUser shop/checkout"; empty: nobody. A user
-	// with an owner is changed and deleted by changes that name the same one only.
+	// Owner identifies the resource that manages the user, such as "KVUser shop/checkout", if any. Only changes with
+	// the same owner can update or delete an owned user.
 	Owner string `json:"owner,omitempty"`
 }
 
-// UsersStatus tells what is in force on a node. It has no passwords and no hashes.
+// UsersStatus describes the users applied on a node. It contains no passwords or hashes.
 type UsersStatus struct {
-	Revision uint64       `json:"revision"` // raised by each change; 0: there was none yet
+	Revision uint64       `json:"revision"` // incremented by each change; 0 if there was none
 	Mode     AccessMode   `json:"mode"`
 	Users    []UserStatus `json:"users,omitempty"` // sorted by name
 }
@@ -55,10 +53,10 @@ type UserStatus struct {
 	Rules     string `json:"rules"` // as ACL LIST shows them, without passwords
 }
 
-// UserAdmin is implemented by nodes that keep users.
+// UserAdmin manages the users of a cluster through a node.
 type UserAdmin interface {
 	UsersStatus(ctx context.Context) (*UsersStatus, error)
-	// ChangeUsers returns when the change is on stable storage of a majority and in force on
-	// every node that is connected to the others. A change that changes nothing is one, too.
+	// ChangeUsers returns once the change is on stable storage on a majority and applied on every connected node. This
+	// also holds for a change without effect.
 	ChangeUsers(ctx context.Context, c ChangeUsers) (*UsersStatus, error)
 }

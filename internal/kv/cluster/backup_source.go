@@ -44,7 +44,7 @@ type ListLocation struct {
 	ForRestore bool `json:"forRestore,omitempty"`
 }
 
-// BackupLocation is the answer to ListLocation.
+// BackupLocation is the response to ListLocation.
 type BackupLocation struct {
 	Clusters []BackupSource `json:"clusters,omitempty"` // the most recent first
 }
@@ -54,7 +54,7 @@ type BackupLister interface {
 	ListLocation(ctx context.Context, r ListLocation) (*BackupLocation, error)
 }
 
-// Matches reports whether a RestoreWish.Cluster selects the source.
+// Matches reports whether a RestoreRequest.Cluster selects the source.
 func (s *BackupSource) Matches(selector string) bool {
 	return selector != "" && (selector == s.ClusterID || selector == s.Identity.Name || selector == s.Identity.String())
 }

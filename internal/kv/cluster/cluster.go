@@ -1,10 +1,8 @@
-// Package cluster holds the plain types that nodes and the coordinator share:
-// who is in the cluster, what a node reports about itself, and what the
-// coordinator may ask of it. It has no behaviour beyond checking values.
+// Package cluster defines the types shared by nodes and the coordinator: cluster membership, node status and admin
+// requests. It has no behavior beyond validation.
 //
-// All types travel as JSON on the admin endpoints of the peer port and rest as
-// JSON on volumes, so their field tags are a format: fields may be added, never
-// renamed or given another meaning.
+// The types are sent as JSON on the peer port's admin endpoints and stored as JSON on volumes, so their field tags are
+// a persistent format. Fields may be added, but never renamed or given a different meaning.
 package cluster
 
 import (
@@ -16,15 +14,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// NodeID names a node: 40 lower-case hexadecimal digits, made at random on an
-// empty volume and kept there. It is not the ordinal of a pod: a pod that lost
-// its volume comes back under a new NodeID. The form is that of Redis Cluster.
+// NodeID identifies a node. As in Redis Cluster, it is 40 lowercase hexadecimal digits. It is generated randomly on an
+// empty volume and stored there, so a pod that loses its volume gets a new NodeID.
 type NodeID string
 
 // NewNodeID returns a fresh random NodeID.
 func NewNodeID() NodeID { return NodeID(randomHex(20)) }
 
-// Short returns the first eight digits, for messages to people.
+// Short returns the first eight digits, for display.
 func (id NodeID) Short() string {
 	if len(id) <= 8 {
 		return string(id)
@@ -32,7 +29,7 @@ func (id NodeID) Short() string {
 	return string(id[:8])
 }
 
-// NewClusterID returns a fresh random name for a cluster: 16 hexadecimal digits.
+// NewClusterID returns a random cluster ID of 16 hexadecimal digits.
 func NewClusterID() string { return randomHex(8) }
 
 func randomHex(n int) string {
@@ -41,23 +38,23 @@ func randomHex(n int) string {
 	return hex.EncodeToString(b)
 }
 
-// Reads says who may answer a read.
+// Reads is a read consistency mode.
 type Reads string
 
 // The read modes. ReadsLease and ReadsIndex are linearizable.
 const (
-	ReadsLease Reads = "Lease"     // the leader, from memory, while it holds a quorum's lease
-	ReadsIndex Reads = "ReadIndex" // the leader, after asking a quorum each time (batched)
-	ReadsAny   Reads = "Any"       // any replica, possibly behind
+	ReadsLease Reads = "Lease"     // served by the leader under its lease
+	ReadsIndex Reads = "ReadIndex" // served by the leader after a batched quorum check
+	ReadsAny   Reads = "Any"       // served by any replica, possibly stale
 )
 
-// Sync says when a write is on stable storage.
+// Sync determines when a write reaches stable storage.
 type Sync string
 
 // The sync modes.
 const (
 	SyncAlways   Sync = "Always"   // before it is acknowledged
-	SyncInterval Sync = "Interval" // up to a second later: docs/inside/log-format.md says what a power loss can take
+	SyncInterval Sync = "Interval" // up to a second later; see docs/inside/log-format.md for what a power loss can lose
 )
 
 // Settings are the cluster-wide options that can change while it runs.
@@ -68,18 +65,16 @@ type Settings struct {
 	// whichever comes first.
 	CompactionOperations int64 `json:"compactionOperations"`
 	CompactionBytes      int64 `json:"compactionBytes"`
-	// Upper bound of snapshot traffic that a node sends, in bytes per second; 0
-	// means no bound.
+	// SnapshotBytesPerSecond limits the snapshot traffic that each node sends. 0 means no limit.
 	SnapshotBytesPerSecond int64 `json:"snapshotBytesPerSecond"`
-	// RequirePeerTLS has nodes refuse whoever comes to the peer port without a certificate of
-	// the cluster, other nodes and the coordinator included. It is set when every member has
-	// one and none is talked to without.
+	// RequirePeerTLS makes the peer port reject every client without a cluster certificate, including other nodes and
+	// the coordinator. It is set once every member has a certificate and no plaintext connections remain.
 	RequirePeerTLS bool `json:"requirePeerTLS,omitempty"`
-	// Backups says where backups go and when they are made.
+	// Backups holds the backup settings.
 	Backups Backups `json:"backups,omitzero"`
 }
 
-// DefaultSettings returns the settings of a cluster that names none.
+// DefaultSettings returns the default cluster settings.
 func DefaultSettings() Settings {
 	return Settings{
 		Reads:                ReadsLease,
@@ -89,92 +84,84 @@ func DefaultSettings() Settings {
 	}
 }
 
-// MemberState says what the ring makes of a member.
+// MemberState is a member's status in the ring.
 type MemberState string
 
-// The member states. Whether a member answers right now is not a state: it is
-// observed, never stored.
+// The member states. Reachability is not among them, because it is observed and never stored.
 const (
 	MemberActive  MemberState = "Active"  // holds its share of the ring
 	MemberLeaving MemberState = "Leaving" // off the ring; its replicas move away, then it is removed
-	MemberLost    MemberState = "Lost"    // its volume is known to be gone: another node identity answers in its place
+	MemberLost    MemberState = "Lost"    // its volume is gone: a different node ID has appeared in its slot
 )
 
-// Member is a node of the cluster as the map knows it.
+// Member is a node's entry in the cluster map.
 type Member struct {
 	ID    NodeID      `json:"id"`
-	Name  string      `json:"name"` // the seat: a pod name such as demo-0, or n1 in a local cluster
+	Name  string      `json:"name"` // member slot: a pod name such as demo-0, or n1 in a local cluster
 	State MemberState `json:"state"`
 	Zone  string      `json:"zone,omitempty"`
 	// Addresses as host:port; the host is a stable DNS name in Kubernetes.
 	PeerAddress    string `json:"peerAddress"`
 	RESPAddress    string `json:"respAddress"`
 	ClusterAddress string `json:"clusterAddress,omitempty"` // RESP for cluster clients
-	// ClusterTLSAddress is the same with TLS, OutsideAddress what cluster clients
-	// use that cannot reach the others. Empty: the node does not serve them.
+	// ClusterTLSAddress is ClusterAddress with TLS. OutsideAddress is for cluster clients that cannot reach the other
+	// addresses. Each is empty if the node does not serve it.
 	ClusterTLSAddress string `json:"clusterTLSAddress,omitempty"`
 	OutsideAddress    string `json:"outsideAddress,omitempty"`
 	HTTPAddress       string `json:"httpAddress,omitempty"`
-	// BatchFormat is what the node last said that it can read (NodeStatus.BatchFormat), for
-	// messages that have to name those who cannot.
+	// BatchFormat is the node's last reported NodeStatus.BatchFormat, so that error messages can name the nodes that
+	// need an upgrade.
 	BatchFormat int `json:"batchFormat,omitempty"`
 }
 
-// MaxReplicaID is the largest replica ID: what follows an ID must be one, too, for
-// the tombstone of its replica.
+// MaxReplicaID is the largest replica ID. The next value must also be usable as an ID, for the replica's tombstone.
 const MaxReplicaID = math.MaxUint64 - 2
 
-// Replica is one copy of a partition on a node.
+// Replica identifies a replica of a partition and its node.
 type Replica struct {
-	ID   uint64 `json:"id"` // never 0, never used twice in the life of the partition
+	ID   uint64 `json:"id"` // never 0, and never reused within a partition
 	Node NodeID `json:"node"`
 }
 
-// Map is the cluster map: what the coordinator decided about the whole cluster.
-// Every node keeps the newest map that it has seen on its volume. Who leads and
-// who holds a partition at this moment is not in it: the Raft groups decide
-// that, and nodes tell each other (see Leadership).
+// Map is the cluster map, which holds the coordinator's cluster-wide decisions. Every node stores the newest map that
+// it has seen. The map does not include the current leaders or replicas of partitions: the Raft groups decide those,
+// and nodes announce them to each other (see Leadership).
 type Map struct {
 	ClusterID string `json:"clusterID"`
-	// Epoch is the version of the ring's membership: raised whenever a member
-	// comes, goes or changes its state.
+	// Epoch is the membership version. It is incremented whenever a member is added, removed or changes state.
 	Epoch uint64 `json:"epoch"`
-	// Revision is raised with every change of the map, those of the epoch
-	// included. A node takes a map only if its Revision is higher.
+	// Revision is incremented on every change of the map, including epoch changes. A node accepts only a map with a
+	// higher Revision.
 	Revision uint64 `json:"revision"`
-	// Partitions is with how many the cluster began, a power of two. Count has those that splits made, too.
+	// Partitions is the initial number of partitions, a power of two. Count also includes those created by splits.
 	Partitions int `json:"partitions"`
-	// Splits made the further partitions, in the order of their numbers. One that is named here stays.
+	// Splits lists the splits that create the additional partitions, by partition number. Entries are never removed.
 	Splits []ring.Split `json:"splits,omitempty"`
-	// Databases says which databases lie in one partition each. It is fixed for life, too.
+	// Databases identifies the single-partition databases. It never changes.
 	Databases         ring.Layout `json:"databases,omitempty"`
 	VirtualNodes      int         `json:"virtualNodes"`
 	ReplicationFactor int         `json:"replicationFactor"`
 	Settings          Settings    `json:"settings"`
-	// BatchFormat is the highest format of batches and snapshots that leaders may write; 0
-	// stands for 1. The coordinator raises it when every member can read the next one
-	// (NodeStatus.BatchFormat), and never lowers it.
+	// BatchFormat is the highest batch and snapshot format that leaders may write; 0 means 1. The coordinator raises it
+	// once every member can read the next format (NodeStatus.BatchFormat), and never lowers it.
 	BatchFormat int `json:"batchFormat,omitempty"`
-	// HasUsers: somebody was told who may use the cluster. A node that does not know the
-	// users yet lets nobody in then.
+	// HasUsers is set once users have been configured. A node that has not loaded them yet then rejects all clients.
 	HasUsers bool `json:"hasUsers,omitempty"`
-	// Restore, if not nil, is what the first content of the cluster is made from. The first map
-	// has it, and all later ones.
+	// Restore, if not nil, specifies the cluster's initial data. It is in the first map and all later ones.
 	Restore *Restore `json:"restore,omitempty"`
 	Members []Member `json:"members"` // sorted by ID
-	// Initial is the configuration that every one of the first partitions started with,
-	// indexed by partition. It is written once, when the cluster is made, and is what
-	// keeps two coordinators from starting one partition in two ways.
+	// Initial is the initial configuration of each original partition, indexed by partition. It is written once, when
+	// the cluster is created, and prevents two coordinators from bootstrapping a partition differently.
 	Initial [][]Replica `json:"initial"`
 }
 
 // Format returns the highest format of batches and snapshots that may be written.
 func (m *Map) Format() int { return max(m.BatchFormat, 1) }
 
-// Count returns the number of partitions, those included that a split has yet to make.
+// Count returns the number of partitions, including those of pending splits.
 func (m *Map) Count() int { return m.Partitions + len(m.Splits) }
 
-// Division returns which partition has which slots.
+// Division returns the assignment of slots to partitions.
 func (m *Map) Division() *ring.Division { return ring.Divide(m.Partitions, m.Splits) }
 
 // Ranges returns the slots of each partition.
@@ -209,8 +196,8 @@ func (m *Map) Clone() *Map {
 	return &c
 }
 
-// Leadership is what the leader of a partition tells all nodes, so that any of
-// them can route to it: on every change and to every new peer.
+// Leadership is the announcement with which a partition's leader lets other nodes route to it. It is sent to all nodes
+// on every change, and to every newly connected peer.
 type Leadership struct {
 	Partition uint32    `json:"partition"`
 	Term      uint64    `json:"term"`
@@ -222,5 +209,5 @@ type Leadership struct {
 // Millis is a point in time as milliseconds since the Unix epoch.
 type Millis int64
 
-// MillisOf converts t.
+// MillisOf converts t to Millis.
 func MillisOf(t time.Time) Millis { return Millis(t.UnixMilli()) }

@@ -2,7 +2,7 @@ package cluster
 
 import "errors"
 
-// Errors that cross the admin endpoints; compare with errors.Is.
+// Errors that are preserved across the admin endpoints; compare with errors.Is.
 var (
 	ErrConflict     = errors.New("the state has changed: read it again and retry")
 	ErrNotLeader    = errors.New("not the leader of this partition")

@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs/golden"
 )
 
-// spoken is one of everything that nodes and the coordinator store or tell each other.
+// wireTypes has one field for each type that nodes and the coordinator store or exchange.
 type spoken struct {
 	Map            Map
 	NodeStatus     NodeStatus
@@ -31,8 +31,7 @@ type spoken struct {
 	FoundBackup    FoundBackup
 }
 
-// fill sets everything in v to something that is not empty, so that nothing is left
-// out of the JSON.
+// fill sets every field of v to a nonzero value, so that none is omitted from the JSON.
 func fill(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Struct:
@@ -66,9 +65,8 @@ func filled(t *testing.T) []byte {
 	return append(b, '\n')
 }
 
-// TestNoFieldIsRenamedOrRemoved: fields may be added, never renamed, removed or given
-// another type, because maps rest on volumes and builds talk to each other while a
-// cluster is upgraded.
+// TestNoFieldIsRenamedOrRemoved checks that fields are never renamed, removed or retyped, because maps are stored on
+// volumes and different versions communicate during an upgrade.
 func TestNoFieldIsRenamedOrRemoved(t *testing.T) {
 	golden.Read(t, "json", filled, func(t *testing.T, content []byte) {
 		d := json.NewDecoder(bytes.NewReader(content))
@@ -84,7 +82,7 @@ func TestNoFieldIsRenamedOrRemoved(t *testing.T) {
 	})
 }
 
-// requireWithin fails unless all that old has is in present as well, with that value.
+// requireSubset fails unless present has every field of old with the same value.
 func requireWithin(t *testing.T, old, present any) {
 	switch old := old.(type) {
 	case map[string]any:

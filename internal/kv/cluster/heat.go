@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// HotKey is a key that a node is often asked for. The rates are estimates, commands a second of late.
+// HotKey is a frequently accessed key. The rates are estimates of recent commands per second.
 type HotKey struct {
 	Key      []byte  `json:"key"`
 	Database int     `json:"database,omitempty"`
@@ -14,24 +14,24 @@ type HotKey struct {
 	Writes   float64 `json:"writes"`
 }
 
-// HeatInspector is what a node can say about the keys that its own clients use most: *node.Node does it, and
-// *rpc.Client carries it over the peer port. Each command is counted by the node that got it from its client.
+// HotKeyInspector reports the keys that a node's clients access most. It is implemented by *node.Node and, over the
+// peer port, by *rpc.Client. Each command is counted by the node that received it from the client.
 type HeatInspector interface {
 	// HotKeys returns the hottest keys first.
 	HotKeys(ctx context.Context) ([]HotKey, error)
 }
 
-// HeatRanges is into how many equal ranges a node divides the slots when it counts where its clients' keys lie. They stay
-// the same while partitions come and go.
+// HeatRanges is the number of equal slot ranges for which a node counts accesses. The ranges are independent of
+// partitions.
 const HeatRanges = 256
 
-// SlotHeat is how often the clients of a node read and wrote keys in each range of slots since it was started. While there
-// are many calls the figures are estimates.
+// SlotHeat counts the reads and writes by a node's clients in each slot range since the node started. Under high load
+// the counts are estimates.
 type SlotHeat struct {
 	Reads, Writes [HeatRanges]uint64
 }
 
-// Hottest adds up what several nodes say about the same keys, the hottest first.
+// MergeHotKeys sums the reports of several nodes by key and returns the hottest keys first.
 func Hottest(answers ...[]HotKey) []HotKey {
 	type name struct {
 		database int

@@ -8,11 +8,11 @@ import (
 	"github.com/robfig/cron/v3"
 )
 
-// Schedule says at which moments something is done.
+// Schedule is a parsed cron schedule.
 type Schedule struct{ times cron.Schedule }
 
-// ParseSchedule reads the five fields of cron: minute, hour, day of the month, month and day of the
-// week, in UTC. Six are refused, since people do not agree on what the first one would be.
+// ParseSchedule parses a five-field cron expression (minute, hour, day of month, month, day of week) in UTC. Six fields
+// are rejected, because cron dialects disagree on their meaning.
 func ParseSchedule(text string) (*Schedule, error) {
 	const advice = "use cron format (minute, hour, day, month, weekday) in UTC, such as \"0 3 * * *\" for every day at 03:00"
 	if n := len(strings.Fields(text)); n != 5 {
@@ -29,5 +29,5 @@ func ParseSchedule(text string) (*Schedule, error) {
 	return s, nil
 }
 
-// Next returns the first moment of the schedule after a time.
+// Next returns the first scheduled time after the given time.
 func (s *Schedule) Next(after time.Time) time.Time { return s.times.Next(after.UTC()) }

@@ -2,26 +2,24 @@ package cluster
 
 import "context"
 
-// StateStatus is a fingerprint of what one node holds of one partition at the moment
-// of the question. Copies of equal Revision must have equal Hash: it is how a test,
-// or a person, sees that replicas agree.
+// StateStatus is a fingerprint of one node's replica of a partition. Tests and operators use it to check that replicas
+// at the same Revision agree.
 type StateStatus struct {
 	Node      NodeID `json:"node"`
 	Partition uint32 `json:"partition"`
-	// Replica is the ID of this node's copy; 0 if it has none, and then nothing below
-	// is set.
+	// Replica is the ID of this node's replica. If it has none, this and all later fields are zero.
 	Replica  uint64       `json:"replica"`
 	State    ReplicaState `json:"state,omitempty"`
-	Revision uint64       `json:"revision,omitempty"` // raised by every write that was applied
+	Revision uint64       `json:"revision,omitempty"` // incremented by every applied write
 	Hash     string       `json:"hash,omitempty"`     // of all keys, values, versions and expiry times: 16 hexadecimal digits
 	// MetadataHash covers the part of the state that changes without a new revision, such as scripts and transaction locks.
 	// Hash includes it, so only states with the same Revision and MetadataHash must have the same Hash.
 	MetadataHash string `json:"metadataHash,omitempty"`
 }
 
-// StateInspector is what a node can say about its copy of a partition: *node.Node
-// does it, and *rpc.Client carries it over the peer port.
+// StateInspector reports the fingerprints of a node's replicas. It is implemented by *node.Node and, over the peer
+// port, by *rpc.Client.
 type StateInspector interface {
-	// PartitionState looks at every key of the partition, whose writes wait meanwhile.
+	// PartitionState hashes every key of the partition, blocking writes meanwhile.
 	PartitionState(ctx context.Context, partition uint32) (*StateStatus, error)
 }

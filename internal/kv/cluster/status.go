@@ -5,11 +5,10 @@ import (
 	"slices"
 )
 
-// DiskIsFull is how the problem of a node begins that refuses writes since its volume is almost full.
+// DiskFullPrefix begins the NodeStatus.Problems entry of a node that refuses writes because its volume is almost full.
 const DiskIsFull = "the volume is almost full"
 
-// NodeStatus is what a node reports about itself. It is made fresh for every
-// question.
+// NodeStatus is a node's report about itself. It is never cached.
 type NodeStatus struct {
 	Node NodeID `json:"node"`
 	Name string `json:"name"`
@@ -21,7 +20,7 @@ type NodeStatus struct {
 	Version  string `json:"version"` // of the kvnode build
 	Started  Millis `json:"started"`
 
-	// The addresses are those of Member, and of /metrics.
+	// The addresses are as in Member, plus that of the metrics endpoint.
 	Zone              string `json:"zone,omitempty"`
 	PeerAddress       string `json:"peerAddress"`
 	RESPAddress       string `json:"respAddress"`
@@ -40,58 +39,57 @@ type NodeStatus struct {
 	// would not fit. Both are 0 from nodes that do not know them.
 	DiskData      uint64 `json:"diskData,omitempty"`
 	DiskDataLimit uint64 `json:"diskDataLimit,omitempty"`
-	// Draining is true from a drain until the process ends: the node gives its
-	// leaderships away and takes none.
+	// Draining is true from a call of Drain until the process exits. The node transfers its leaderships and accepts no
+	// new ones.
 	Draining bool `json:"draining,omitempty"`
-	// BatchFormat is the highest format of batches and snapshots that the build can read; 0
-	// stands for 1.
+	// BatchFormat is the highest batch and snapshot format that this version can read; 0 means 1.
 	BatchFormat int `json:"batchFormat,omitempty"`
 	// PeerTLS is the state of TLS on the peer port.
 	PeerTLS PeerTLSStatus `json:"peerTLS,omitzero"`
-	// UsersRevision is that of the users in force on the node; 0 if there were never any.
+	// UsersRevision is the revision of the users applied on the node, or 0 if there never were any.
 	UsersRevision uint64 `json:"usersRevision,omitempty"`
-	// RequiresLogin: the node serves nobody before it knows users.
+	// RequiresLogin is set if the node rejects all clients until it knows the users.
 	RequiresLogin bool `json:"requiresLogin,omitempty"`
-	// BackupFormat is the highest format of backups that the build can restore; 0: it cannot.
+	// BackupFormat is the highest backup format that this version can restore, or 0 for none.
 	BackupFormat int `json:"backupFormat,omitempty"`
-	// Restore is how far the node is with the restore that its map asks for; nil: there is none.
+	// Restore is the progress of the restore specified in the node's map, or nil if there is none.
 	Restore *RestoreProgress `json:"restore,omitempty"`
-	// Load is how many keys a second clients of this node use in each of HeatRanges ranges of slots, on average over some
-	// minutes. It is left out while they are few.
+	// Load is the number of keys per second that this node's clients access in each of the HeatRanges slot ranges,
+	// averaged over a few minutes. It is omitted under low load.
 	Load []uint32 `json:"load,omitempty"`
-	// Problems are sentences for people: a full disk (see DiskIsFull), a damaged log.
+	// Problems are human-readable descriptions of faults, such as a full disk (see DiskFullPrefix) or a corrupt log.
 	Problems []string `json:"problems,omitempty"`
 
 	// Replicas on this node, sorted by partition.
 	Replicas []ReplicaStatus `json:"replicas"`
 }
 
-// PeerTLSStatus is how a node's peer port is guarded.
+// PeerTLSStatus is the TLS state of a node's peer port.
 type PeerTLSStatus struct {
-	// Ready: the node has a certificate of the cluster, shows it and asks for it.
+	// Ready is set if the node has a cluster certificate, presents it and requests one from clients.
 	Ready bool `json:"ready,omitempty"`
-	// Required: it serves nobody without.
+	// Required is set if the node rejects clients without a certificate.
 	Required bool `json:"required,omitempty"`
-	// Expires is when its certificate ends.
+	// Expires is when the node's certificate expires.
 	Expires Millis `json:"expires,omitempty"`
-	// Authorities are the SHA-256 fingerprints of those it trusts, in hexadecimal digits.
+	// Authorities are the hexadecimal SHA-256 fingerprints of the trusted CAs.
 	Authorities []string `json:"authorities,omitempty"`
 	// Plain is the number of connections with peers that have no TLS.
 	Plain int `json:"plain,omitempty"`
 }
 
-// ReplicaState says what a node holds for a partition.
+// ReplicaState is the lifecycle state of a replica.
 type ReplicaState string
 
 // The replica states.
 const (
 	ReplicaEmpty   ReplicaState = "Empty"   // created, waiting for the leader to add and fill it
 	ReplicaRunning ReplicaState = "Running" // takes part in its group
-	ReplicaRemoved ReplicaState = "Removed" // saw its own removal from the configuration; keeps its data until told
-	ReplicaRefused ReplicaState = "Refused" // its log or snapshot is damaged: it takes no part, and must be replaced
+	ReplicaRemoved ReplicaState = "Removed" // applied its own removal; keeps its data until deleted
+	ReplicaRefused ReplicaState = "Refused" // corrupt log or snapshot; does not participate and must be replaced
 )
 
-// Role is the part that a running replica plays.
+// Role is the Raft role of a running replica.
 type Role string
 
 // The roles.
@@ -107,52 +105,50 @@ type ReplicaStatus struct {
 	Partition uint32       `json:"partition"`
 	ID        uint64       `json:"id"`
 	State     ReplicaState `json:"state"`
-	Reason    string       `json:"reason,omitempty"` // why it is refused
+	Reason    string       `json:"reason,omitempty"` // why it is quarantined
 
 	Role   Role   `json:"role,omitempty"`
 	Term   uint64 `json:"term"`
 	Leader uint64 `json:"leader"` // replica ID of the leader it knows; 0 if none
 
-	FirstIndex   uint64 `json:"firstIndex"` // of the log still held
+	FirstIndex   uint64 `json:"firstIndex"` // first entry still in the log
 	LastIndex    uint64 `json:"lastIndex"`
 	CommitIndex  uint64 `json:"commitIndex"`
 	AppliedIndex uint64 `json:"appliedIndex"`
 	Keys         uint64 `json:"keys"`
 	Bytes        uint64 `json:"bytes"` // of keys and values
-	// Revision is raised by every write that was applied.
+	// Revision is incremented by every applied write.
 	Revision uint64 `json:"revision,omitempty"`
 
-	// Splits is how often the partition has given half of its slots to a new one.
+	// Splits is the number of times that the partition has been split.
 	Splits int `json:"splits,omitempty"`
 	// Config is the configuration that this replica has applied.
 	Config Config `json:"config"`
-	// Doubtful: the end of the node's log was cut, so that this copy may lack what it
-	// had confirmed. It does not vote before it knows better.
+	// Doubtful is set if the node's log tail was truncated, so that the replica may have lost acknowledged entries. It
+	// withholds its vote until it has verified the tail.
 	Doubtful bool `json:"doubtful,omitempty"`
-	// Outdated says what in its log this build cannot execute, because a later one
-	// wrote it. The copy is whole: it keeps its log and votes, but serves nothing and
-	// leads nobody before the node runs a build that can.
+	// Outdated describes a log entry in a format that this version does not support. The replica is intact, keeps its
+	// log and votes, but does not serve or lead until the node is upgraded.
 	Outdated string `json:"outdated,omitempty"`
 
-	// Progress is how far the leader knows the others to be. Only a leader that
-	// a quorum has answered within an election timeout reports it: its absence
-	// means that the status is no proof of anything.
+	// Progress is the leader's view of all replicas. It is reported only by a leader that has heard from a quorum
+	// within an election timeout; a status without it proves nothing about the group.
 	Progress []Progress `json:"progress,omitempty"`
 }
 
 // Config is the membership of one Raft group.
 type Config struct {
-	// Index is the log index of the change that made this configuration. A
-	// change names the index that it expects, so that a late one is refused.
+	// Index is the log index of the change that created this configuration. Each change names the index that it
+	// expects, so that stale changes are rejected.
 	Index    uint64    `json:"index"`
 	Voters   []Replica `json:"voters"`             // sorted by replica ID
-	Outgoing []Replica `json:"outgoing,omitempty"` // the old voters while a joint change is under way
+	Outgoing []Replica `json:"outgoing,omitempty"` // the old voters in a joint configuration
 	Learners []Replica `json:"learners,omitempty"`
 	// NextReplicaID is the smallest replica ID that this group has never used.
 	NextReplicaID uint64 `json:"nextReplicaID"`
 }
 
-// Has tells whether a replica is a member, in whatever part.
+// Has reports whether the replica is a member in any role.
 func (c *Config) Has(id uint64) bool {
 	for _, set := range [][]Replica{c.Voters, c.Outgoing, c.Learners} {
 		if slices.ContainsFunc(set, func(r Replica) bool { return r.ID == id }) {
@@ -162,49 +158,47 @@ func (c *Config) Has(id uint64) bool {
 	return false
 }
 
-// Joint tells whether a joint change is under way.
+// Joint reports whether c is a joint configuration.
 func (c *Config) Joint() bool { return len(c.Outgoing) > 0 }
 
 // Progress is a leader's view of one replica of its group, itself included.
 type Progress struct {
 	ID       uint64 `json:"id"`
 	Match    uint64 `json:"match"`    // the highest index known to be on its stable storage
-	Active   bool   `json:"active"`   // answered within the last election timeout
+	Active   bool   `json:"active"`   // responded within the last election timeout
 	Snapshot bool   `json:"snapshot"` // is being sent a snapshot
 }
 
-// CreateReplica asks a node for an empty replica, which the leader can then add
-// as a learner. Repeating it is harmless.
+// CreateReplica asks a node to create an empty replica, which the leader can then add as a learner. It is idempotent.
 type CreateReplica struct {
 	ClusterID string `json:"clusterID"`
 	Partition uint32 `json:"partition"`
 	ID        uint64 `json:"id"`
 }
 
-// ChangeConfig asks the leader of a partition for one membership change. All
-// that it names happens together: more than one voter coming or going makes it
-// a joint change, which is left by itself.
+// ChangeConfig asks the leader of a partition for an atomic membership change. Adding or removing more than one voter
+// uses a joint configuration, which is left automatically.
 type ChangeConfig struct {
 	ClusterID string `json:"clusterID"`
 	Partition uint32 `json:"partition"`
-	// ExpectedIndex is the Config.Index that the caller saw. The change is
-	// refused with ErrConflict when the configuration has moved on.
+	// ExpectedIndex is the Config.Index that the caller saw. The change fails with ErrConflict if the configuration has
+	// changed since.
 	ExpectedIndex uint64    `json:"expectedIndex"`
 	AddLearners   []Replica `json:"addLearners,omitempty"` // IDs from NextReplicaID on
 	Promote       []uint64  `json:"promote,omitempty"`     // learners that become voters
 	Remove        []uint64  `json:"remove,omitempty"`      // voters or learners
 }
 
-// TransferLeader asks the leader of a partition to hand over to a voter.
+// TransferLeader asks the leader of a partition to transfer leadership to a voter.
 type TransferLeader struct {
 	ClusterID string `json:"clusterID"`
 	Partition uint32 `json:"partition"`
 	To        uint64 `json:"to"` // replica ID
 }
 
-// SplitPartition asks the leader of a partition to give the upper half of its slots to a new partition, which begins
-// on the same nodes, with replicas of the same IDs. It is refused with ErrConflict while the partition's members change.
-// Repeating it is harmless: Splits says how often it was split before.
+// SplitPartition asks the leader of a partition to move the upper half of its slots to a new partition, which starts on
+// the same nodes with the same replica IDs. It fails with ErrConflict during a membership change. It is idempotent,
+// because Splits gives the expected number of earlier splits.
 type SplitPartition struct {
 	ClusterID string `json:"clusterID"`
 	Partition uint32 `json:"partition"`
@@ -213,21 +207,19 @@ type SplitPartition struct {
 	Splits int    `json:"splits,omitempty"`
 }
 
-// RemoveReplica asks a node to delete a replica and to leave a tombstone, so that
-// no late message brings it back. The caller has the proof that the group's
-// configuration no longer has it. Repeating it is harmless.
+// RemoveReplica asks a node to delete a replica and leave a tombstone, so that a late message cannot recreate it. The
+// caller must have proof that the replica is no longer in the group's configuration. It is idempotent.
 type RemoveReplica struct {
 	ClusterID string `json:"clusterID"`
 	Partition uint32 `json:"partition"`
 	ID        uint64 `json:"id"`
-	// ConfIndex is the Config.Index of a configuration that does not have the replica. A
-	// node that knows a later one that has it refuses with ErrConflict. 0: the caller does
-	// not say, as earlier builds do not.
+	// ConfIndex is the Config.Index of a configuration without the replica. A node that knows a later configuration
+	// with the replica returns ErrConflict. Older versions send 0, which skips the check.
 	ConfIndex uint64 `json:"confIndex,omitempty"`
 }
 
-// SoleVoter asks a surviving voter to go on alone when its group has lost its
-// quorum for good. See the KVCluster's failover.onQuorumLoss.
+// SoleVoter asks a surviving voter to become the only voter after its group has permanently lost quorum. See the
+// KVCluster's failover.onQuorumLoss.
 type SoleVoter struct {
 	ClusterID     string `json:"clusterID"`
 	Partition     uint32 `json:"partition"`
@@ -235,18 +227,16 @@ type SoleVoter struct {
 	ExpectedIndex uint64 `json:"expectedIndex"`
 }
 
-// Admin is what a node does for the coordinator: *node.Node does it, and
-// *rpc.Client carries it over the peer port. All calls are idempotent, return
-// soon (they start a change and do not wait for its end) and honour ctx.
+// Admin is the API that a node offers to the coordinator. It is implemented by *node.Node and, over the peer port, by
+// *rpc.Client. All calls are idempotent, honor ctx, and start a change without waiting for it to complete.
 //
-// Errors: ErrConflict when the caller's view is out of date, ErrNotLeader when
-// the replica does not lead, ErrWrongCluster when ClusterID differs,
-// ErrNotFound when there is no such replica here, ErrInvalid for a request that
-// can never work.
+// The errors are ErrConflict if the caller's view is stale, ErrNotLeader if the replica is not the leader,
+// ErrWrongCluster if ClusterID differs, ErrNotFound if the node has no such replica, and ErrInvalid for a request that
+// can never succeed.
 type Admin interface {
 	Status(ctx context.Context) (*NodeStatus, error)
-	// PublishMap hands the node a map. On a node without a cluster it makes the
-	// node a member and creates the replicas that Initial gives it.
+	// PublishMap gives the node a map. A node without a cluster becomes a member and creates the replicas that Initial
+	// assigns to it.
 	PublishMap(ctx context.Context, m *Map) error
 	CreateReplica(ctx context.Context, r CreateReplica) error
 	ChangeConfig(ctx context.Context, r ChangeConfig) error
@@ -254,7 +244,7 @@ type Admin interface {
 	SplitPartition(ctx context.Context, r SplitPartition) error
 	RemoveReplica(ctx context.Context, r RemoveReplica) error
 	ForceSoleVoter(ctx context.Context, r SoleVoter) error
-	// Drain makes the node give all its leaderships to others and returns when
-	// it has none or ctx ends. It is the first part of a graceful stop.
+	// Drain transfers all of the node's leaderships and returns when it has none or ctx is done. It is the first step
+	// of a graceful shutdown.
 	Drain(ctx context.Context) error
 }

@@ -10,40 +10,41 @@ import (
 
 // Replies are charged to the node's memory budget while they are built.
 //
-// A read that outgrows what it may have is not built further, only measured. If the budget has room for the measured
-// size, the read runs once more into a buffer of exactly that size. Otherwise it is deferred: its reply is an error, and
-// its Allowance tells the caller how much to reserve before it repeats the call.
+// Once a read's reply exceeds its allowance, the rest is only measured. If the budget has room for the measured size,
+// the read runs again into a buffer of exactly that size. Otherwise it is deferred: its reply is an error, and its
+// Allowance tells the caller how much to reserve before retrying the call.
 //
-// A write cannot be repeated, so its reply is charged even if that overdraws the budget. A read inside a write, as in a
-// transaction, gets an error in place of a reply that does not fit. None of this changes what a write does.
+// A write cannot be retried, so its reply is charged even if that overdraws the budget. A read inside a write, as in a
+// transaction, gets an error in place of a reply that does not fit. None of this changes the effects of a write.
 
 const (
 	// freeReply is the size up to which a reply is not charged.
 	freeReply = 1 << 10
-	// smallReply is the size up to which a reply does not queue behind others. A read inside a write is never dropped below
-	// it, so that all replicas store the same Decision.
+	// smallReply is the size up to which a reply does not queue behind other reservations. The reply to a read inside a
+	// write is never dropped below this size, so that all replicas store the same CommitRecord.
 	smallReply = keptReply
 )
 
-// Account pays for the replies to one client. Its owner changes it only while none of its calls is in flight.
+// Account tracks the memory of the replies to one client. Its owner may modify it only while none of its calls is in
+// flight.
 type Account struct {
 	budget.Hold
-	// Window is the most that repeatable calls may hold between them; more are deferred.
+	// Window limits the total bytes held by repeatable calls. Calls that would exceed it are deferred.
 	Window int64
-	// Forwarded is the longest reply to one repeatable call that another node may send; 0: whatever is available.
+	// Forwarded limits the reply that another node may send for one repeatable call. Zero means all available memory.
 	Forwarded int64
 
 	prepaid bool
 	credit  atomic.Int64 // held, but not yet used by a reply
 }
 
-// Prepay lets the next calls use everything that the account holds.
+// Prepay makes all memory held by the account available to the following calls.
 func (a *Account) Prepay() {
 	a.prepaid = true
 	a.credit.Store(a.Held())
 }
 
-// Settle releases everything. The replies must have been dropped.
+// Settle releases all memory held by the account. The replies must have been dropped.
 func (a *Account) Settle() {
 	if a.prepaid {
 		a.prepaid = false
@@ -62,17 +63,17 @@ func (a *Account) useCredit(n int64) int64 {
 	}
 }
 
-// Allowance is the memory of one call, shared by its parts.
+// Allowance tracks the memory of one call. It is shared by the call's parts.
 type Allowance struct {
 	account    *Account
 	repeatable bool
-	copies     int8 // how often each byte of the reply is in memory at once
+	copies     int8 // number of copies of the reply in memory at once
 	touched    atomic.Bool
 	taken      atomic.Int64
 
 	mu       sync.Mutex
 	sizes    []partSize // guarded by mu
-	working  int64      // memory besides the reply, as of a script; guarded by mu
+	working  int64      // non-reply memory, such as a script's; guarded by mu
 	deferred bool       // guarded by mu
 }
 
@@ -82,7 +83,7 @@ type partSize struct {
 	bytes     int64
 }
 
-// Charge has the call's reply charged to an account. A repeatable call may be deferred; see Deferred.
+// Charge charges the call's reply to account. A repeatable call may be deferred; see Deferred.
 func (c *Call) Charge(account *Account, repeatable bool) {
 	a := &c.allowance
 	a.account, a.repeatable, a.copies = account, repeatable, 1
@@ -94,21 +95,21 @@ func (c *Call) Charge(account *Account, repeatable bool) {
 	c.Out.allowance, c.Out.charged = a, 0
 }
 
-// Allowance returns what the call's reply is charged to, or nil.
+// Allowance returns the allowance that the call's reply is charged to, or nil.
 func (c *Call) Allowance() *Allowance { return c.Out.allowance }
 
-// ChargeTo has the call's reply charged to the allowance of the call that it is a part of, which may be nil.
+// ChargeTo charges the call's reply to a, the allowance of its parent call. a may be nil.
 func (c *Call) ChargeTo(a *Allowance) { c.Out.allowance = a }
 
-// WillCopy notes that the reply is going to be copied once, into a merged reply or into a frame. It is called before
-// the call or its parts are executed. a may be nil.
+// WillCopy records that the reply will be copied once, into a merged reply or a frame. It must be called before the
+// call or its parts are executed. a may be nil.
 func (a *Allowance) WillCopy() {
 	if a != nil {
 		a.copies = 2
 	}
 }
 
-// Restart releases what earlier attempts at the call have taken. a may be nil.
+// Restart releases the memory reserved by earlier attempts at the call. a may be nil.
 func (a *Allowance) Restart() {
 	if a == nil || !a.touched.Load() {
 		return
@@ -119,8 +120,8 @@ func (a *Allowance) Restart() {
 	a.sizes, a.working, a.deferred = nil, 0, false
 }
 
-// Deferred tells whether the reply of a complete call is an error only because memory was short. If so, it returns the size
-// of the real reply, and the bytes to reserve before the call is repeated.
+// Deferred reports whether a completed call failed only for lack of memory. If so, it also returns the size of the real
+// reply and the bytes to reserve before retrying the call.
 func (c *Call) Deferred() (size, need int64, deferred bool) {
 	a := c.Out.allowance
 	if a == nil || !a.touched.Load() || !a.repeatable {
@@ -134,7 +135,7 @@ func (c *Call) Deferred() (size, need int64, deferred bool) {
 	return size, max(size*int64(a.copies), a.working), a.deferred
 }
 
-// note records the size of a partition's reply, and whether it was left out.
+// note records the size of a partition's reply and whether it was omitted.
 func (a *Allowance) note(partition uint32, size int64, deferred bool) {
 	a.touched.Store(true)
 	a.mu.Lock()
@@ -149,15 +150,15 @@ func (a *Allowance) note(partition uint32, size int64, deferred bool) {
 	a.sizes = append(a.sizes, partSize{partition, size})
 }
 
-// take reserves n bytes for a reply and tells whether it could. With force it always can.
+// take reserves n bytes for a reply and reports whether it succeeded. With force set, it always succeeds.
 func (a *Allowance) take(n int64, force bool) bool { return a.takeFor(forReply, n, force) }
 
-// purpose is what memory is taken for.
+// purpose distinguishes reply memory from working memory.
 type purpose bool
 
 const (
 	forReply purpose = true
-	forWork  purpose = false // it is released when the call has run, so the account's window does not apply
+	forWork  purpose = false // released once the call has run, so Account.Window does not apply
 )
 
 func (a *Allowance) takeFor(how purpose, n int64, force bool) bool {
@@ -181,7 +182,7 @@ func (a *Allowance) takeFor(how purpose, n int64, force bool) bool {
 	return true
 }
 
-// release undoes take.
+// release returns n reserved bytes.
 func (a *Allowance) release(n int64) {
 	a.taken.Add(-n)
 	if a.account.prepaid {
@@ -191,10 +192,10 @@ func (a *Allowance) release(n int64) {
 	}
 }
 
-// refusal is the error reply in place of one that needs so many bytes.
+// refusal returns the error that replaces a reply of need bytes.
 func (a *Allowance) refusal(need int64) string {
 	b := a.account.Budget()
-	if a.repeatable { // its caller counts the refusal, if it gives up
+	if a.repeatable { // the caller counts the refusal if it stops retrying
 		return "OOM " + (&budget.Refusal{Need: need, Capacity: b.Capacity()}).Error()
 	}
 	b.CountRefusal()
@@ -202,8 +203,9 @@ func (a *Allowance) refusal(need int64) string {
 		" MiB: read less data per command, or send reads separately from writes"
 }
 
-// ReserveWork reserves more memory for a script or SORT that is building the reply, which may need so much at most. It returns false
-// if the call has to be deferred; that never happens to a write. ReleaseWork releases it.
+// ReserveWork reserves more bytes of working memory for a script or SORT that is building the reply and needs at most
+// limit bytes in total. It returns false if the call must be deferred, which never happens to a write. ReleaseWork
+// releases the memory.
 func (r *Reply) ReserveWork(more, most int64) bool {
 	a := r.allowance
 	if a == nil {
@@ -220,7 +222,7 @@ func (r *Reply) ReserveWork(more, most int64) bool {
 	return false
 }
 
-// ReleaseWork releases what ReserveWork has reserved.
+// ReleaseWork releases the memory reserved by ReserveWork.
 func (r *Reply) ReleaseWork() {
 	if r.working > 0 {
 		r.allowance.release(r.working)
@@ -240,7 +242,7 @@ func (c *Call) ForwardLimit() int64 {
 	return max(smallReply, min(a.account.credit.Load()+max(0, a.account.Budget().Available()), 2*MaxReplyBytes))
 }
 
-// Defer makes the reply of a call whose partition has measured a reply of that size, and not sent it.
+// Defer sets the error reply of a call for which partition measured a reply of the given size but did not send it.
 func (c *Call) Defer(partition uint32, size int64) {
 	c.Out.Reset()
 	a := c.Out.allowance
@@ -252,7 +254,7 @@ func (c *Call) Defer(partition uint32, size int64) {
 	c.Out.Error(a.refusal(size * int64(a.copies)))
 }
 
-// Receive makes what another node has answered the call's reply. It may keep the slice.
+// Receive sets the call's reply to one received from another node. It may retain the slice.
 func (c *Call) Receive(partition uint32, reply []byte) {
 	a, size := c.Out.allowance, int64(len(reply))
 	switch {
@@ -282,7 +284,7 @@ func (c *Call) Adopt(reply []byte) {
 	c.Finish()
 }
 
-// withoutLongReads returns the reply to a call that cannot be repeated, with errors in place of the long replies to reads.
+// withoutLongReads returns the reply to a non-repeatable call with the long replies to its reads replaced by errors.
 func (c *Call) withoutLongReads(reply []byte, a *Allowance) []byte {
 	var out Reply
 	if c.Spec.Program == nil {

@@ -1,7 +1,7 @@
 package command
 
-// A read that follows a write in a pipeline must take effect after it. To spare the connection a disk sync for each such read, the
-// read goes into the log behind the write and is executed when the entry is applied:
+// A read that follows a write in a pipeline must take effect after it. To spare the connection a disk sync for each
+// such read, the read is appended to the log after the write and executed when the entry is applied:
 //
 //	RINGKV.AMONG command key [argument ...]      a constant-time read
 //	RINGKV.AMONGANY command key [argument ...]   any read of one key

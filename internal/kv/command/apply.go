@@ -5,13 +5,12 @@ import (
 	"fmt"
 )
 
-// ErrNotApplicable is wrapped by errors of Apply: the log holds a command that
-// this build does not know, so the replica must stop instead of going on without
-// what the others did.
+// ErrNotApplicable is wrapped by the errors of Apply. It means that the log contains a command unknown to this version.
+// The replica must stop, because skipping the command would make it diverge from the others.
 var ErrNotApplicable = errors.New("this version cannot execute it")
 
-// Apply runs one command of a batch and adds its reply to r. The caller holds the
-// store's lock for writing. An error means that nothing was done.
+// Apply runs one command of a batch and appends its reply to r. The caller must hold the store's write lock. If Apply
+// returns an error, the command had no effect.
 func (t *Table) Apply(c *Context, args [][]byte, r *Reply) error {
 	spec := t.Executable(args)
 	if spec == nil || !spec.IsWrite() {
@@ -22,14 +21,13 @@ func (t *Table) Apply(c *Context, args [][]byte, r *Reply) error {
 	return nil
 }
 
-// Execute runs a command. Who runs commands inside of another one does it by this, too, so that
-// Executed hears of each.
+// Execute runs a command. Nested commands must also go through Execute, so that the Executed hook sees each of them.
 func (c *Context) Execute(spec *Spec, args [][]byte, r *Reply) {
 	from := len(r.Buf)
 	c.noteRead(spec, args)
 	revision, commands := c.Store.Revision(), c.Store.Commands()
 	spec.Run(c, args, r)
-	if c.Store.Revision() != revision && c.Store.Commands() == commands && !c.same { // else those inside of it were counted
+	if c.Store.Revision() != revision && c.Store.Commands() == commands && !c.same { // otherwise nested commands were counted
 		c.Store.NoteCommand()
 	}
 	c.same = false
@@ -38,8 +36,8 @@ func (c *Context) Execute(spec *Spec, args [][]byte, r *Reply) {
 	}
 }
 
-// Executable returns the command or subcommand that the arguments name, which the log or another node
-// has sent, or nil if this version cannot execute it.
+// Executable returns the command or subcommand named by args, which come from the log or from another node. It returns
+// nil if this version cannot execute it.
 func (t *Table) Executable(args [][]byte) *Spec {
 	spec := t.Lookup(args[0])
 	if spec != nil && len(spec.Subcommands) > 0 && len(args) > 1 {
@@ -52,7 +50,7 @@ func (t *Table) Executable(args [][]byte) *Spec {
 	return spec
 }
 
-// canRun tells whether this version can execute all commands of a program.
+// canRun reports whether this version can execute all commands of a program.
 func (t *Table) canRun(program *Spec, args [][]byte) bool {
 	commands, ok := program.Program(args)
 	for args = nil; ok; {
@@ -82,8 +80,8 @@ func (s *Spec) eachIn(args [][]byte, f func(spec *Spec, args [][]byte)) {
 	}
 }
 
-// Run runs the call's command and puts its reply into the call, which it does not
-// complete. The caller holds the store's lock.
+// Run runs the call's command and writes the reply to c.Out without completing the call. The caller must hold the
+// store's lock.
 func (c *Call) Run(ctx *Context) {
 	ctx.Table = c.Spec.table
 	c.Spec.Run(ctx, c.Args, &c.Out)

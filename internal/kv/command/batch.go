@@ -8,8 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
-// The batch is what one log entry carries: commands that one leader proposed
-// together.
+// A batch is the payload of one log entry: the commands that a leader proposed together.
 //
 //	+--------+----------+--------+---------+
 //	| format | proposer |  seq   |   now   |   header, 25 bytes, little endian
@@ -17,21 +16,18 @@ import (
 //	| argc | len | arg | len | arg | ... |     per command; argc and len are
 //	+------+-----+-----+-----+-----+-----+     unsigned varints, argc at least 1
 //
-// The batch ends with its payload. All formats are alike; a later one has commands that
-// builds do not know which read up to an earlier one. So they stop before it, where they
-// would otherwise go on without what the others did.
+// The commands extend to the end of the payload. All formats share this layout; a later format only adds commands. A
+// version that does not support a batch's format stops before the batch rather than diverge from the other replicas.
 const batchHeader = 1 + 8 + 8 + 8
 
-// ErrBadBatch is wrapped by errors that mean that a payload is no batch.
+// ErrBadBatch is wrapped by errors that report a malformed batch.
 var ErrBadBatch = errors.New("malformed command batch")
 
-// ErrLaterFormat is wrapped by errors of DecodeBatch that mean that a later build wrote
-// the batch.
+// ErrLaterFormat is wrapped by the error that DecodeBatch returns for a batch written by a newer version.
 var ErrLaterFormat = errors.New("written by a newer version")
 
-// AppendBatchHeader begins a batch of format 1. Proposer and seq name it for the replica that
-// waits for it; nowMs is the time at which its commands run, in milliseconds since
-// the Unix epoch.
+// AppendBatchHeader starts a batch of format 1. proposer and seq identify the batch to the replica that waits for it.
+// nowMs is the time at which its commands run, in milliseconds since the Unix epoch.
 func AppendBatchHeader(dst []byte, proposer, seq uint64, nowMs int64) []byte {
 	dst = append(dst, 1)
 	dst = binary.LittleEndian.AppendUint64(dst, proposer)
@@ -39,12 +35,11 @@ func AppendBatchHeader(dst []byte, proposer, seq uint64, nowMs int64) []byte {
 	return binary.LittleEndian.AppendUint64(dst, uint64(nowMs))
 }
 
-// SetFormat gives a batch the format that its commands need.
+// SetFormat sets the format in the header of a batch.
 func SetFormat(batch []byte, format int) { batch[0] = byte(format) }
 
-// NeededFormat returns the lowest format of a batch that may have the command with these
-// arguments, whose arity has been checked. It is never below 1, and for a read it says
-// which builds can answer it.
+// NeededFormat returns the lowest batch format, at least 1, that may contain the command with these arguments. For a
+// read, it determines which versions can serve it. The arity must have been checked.
 func (s *Spec) NeededFormat(args [][]byte) int {
 	needed := max(s.Format, 1)
 	if s.LaterFormat != nil {
@@ -56,8 +51,7 @@ func (s *Spec) NeededFormat(args [][]byte) int {
 	return needed
 }
 
-// AppendCommand adds a command to a batch. The arguments are copied; the first is
-// the name.
+// AppendCommand appends a command to a batch, copying its arguments. args[0] is the command name.
 func AppendCommand(dst []byte, args [][]byte) []byte {
 	return appendArgs(binary.AppendUvarint(dst, uint64(len(args))), args)
 }
@@ -70,7 +64,7 @@ func appendArgs(dst []byte, args [][]byte) []byte {
 	return dst
 }
 
-// CommandSize is an upper bound of the bytes that AppendCommand adds.
+// CommandSize returns an upper bound on the number of bytes that AppendCommand appends.
 func CommandSize(args [][]byte) int { //nolint:revive // the size of a command, where Size would be anything's
 	n := binary.MaxVarintLen32
 	for _, a := range args {
@@ -79,15 +73,14 @@ func CommandSize(args [][]byte) int { //nolint:revive // the size of a command, 
 	return n
 }
 
-// Batch walks through the commands of a payload.
+// Batch iterates over the commands of a payload.
 type Batch struct {
 	Proposer, Seq uint64
 	Now           int64
 	rest          []byte
 }
 
-// DecodeBatch checks a whole payload and returns its batch, which aliases it.
-// Errors wrap ErrBadBatch or ErrLaterFormat.
+// DecodeBatch validates a payload and returns a Batch that aliases it. Errors wrap ErrBadBatch or ErrUnsupportedFormat.
 func DecodeBatch(payload []byte) (Batch, error) {
 	if len(payload) == 0 || payload[0] <= formats.Latest && len(payload) < batchHeader {
 		return Batch{}, fmt.Errorf("%d bytes, but the header needs %d: %w", len(payload), batchHeader, ErrBadBatch)
@@ -110,12 +103,11 @@ func DecodeBatch(payload []byte) (Batch, error) {
 	return b, nil
 }
 
-// countCommands checks commands as AppendCommand writes them and returns how many
-// there are. Its error wraps ErrBadBatch.
+// countCommands validates commands encoded by AppendCommand and returns their number. Errors wrap ErrBadBatch.
 func countCommands(rest []byte) (n int, err error) {
 	for ; len(rest) > 0; n++ {
 		argc, size := binary.Uvarint(rest)
-		// An argument takes a byte at least, which bounds the loop below.
+		// Each argument takes at least one byte, which bounds the loop below.
 		if size <= 0 || argc == 0 || argc > uint64(len(rest)-size) {
 			return n, fmt.Errorf("command %d: argument count: %w", n, ErrBadBatch)
 		}

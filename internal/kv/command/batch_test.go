@@ -69,8 +69,8 @@ func FuzzDecodeBatch(f *testing.F) {
 	})
 }
 
-// TestABatchNeedsTheFormatOfItsCommands, those inside of a transaction included. It changes the
-// table for a moment, so it does not run beside others.
+// TestABatchNeedsTheFormatOfItsCommands also covers commands inside a transaction. It modifies the command table
+// temporarily and must not run in parallel.
 func TestABatchNeedsTheFormatOfItsCommands(t *testing.T) {
 	needed := func(spec *command.Spec, args [][]byte) int { return spec.NeededFormat(args) }
 	require.Equal(t, 2, needed(operations.SetUsers(0, 1, nil)))

@@ -9,15 +9,15 @@ import (
 // briefWait is far more than it takes to apply a full batch of ordinary commands.
 const briefWait = 10 * time.Millisecond
 
-// briefLocker takes one store's read lock for goroutines that serve many clients or peers. They must not wait for a
-// command that holds the lock for seconds.
+// briefLocker acquires a store's read lock with a timeout. It is for goroutines that serve many clients or peers and
+// therefore must not wait for a command that holds the lock for seconds.
 type briefLocker struct {
 	// abandoned counts the goroutines that still wait for the lock on behalf of a caller that gave up.
 	abandoned atomic.Int32
 }
 
-// rLock locks for reading and returns true, unless that takes more than briefWait. Once one call has given up, later
-// calls fail without waiting until the lock is available again.
+// rLock acquires the read lock and reports whether it did so within inlineLockTimeout. After a timeout, later calls
+// fail immediately until the lock is available again.
 func (b *briefLocker) rLock(lock *sync.RWMutex) bool {
 	if lock.TryRLock() {
 		return true

@@ -5,49 +5,47 @@ import (
 	"time"
 )
 
-// Call is one command on its way: from the server, through the node, to its reply.
-// It can be used again after Reset. Who completes a call must not touch it
-// afterwards.
+// Call is one invocation of a command. It travels from the server through the node and carries the reply back. A Call
+// can be reused after Reset. The goroutine that completes a call must not access it afterwards.
 type Call struct {
 	Spec *Spec
-	// Args holds the name and the arguments. They may alias the connection's
-	// read buffer until the call is complete, so who keeps them longer copies.
+	// Args holds the command name and arguments. They may alias the connection's read buffer and must be copied if they
+	// are retained after the call completes.
 	Args [][]byte
-	// ReadAny lets any replica answer a read, possibly behind.
+	// ReadAny allows any replica to serve a read, which may then be stale.
 	ReadAny bool
-	// Cluster is for calls of cluster clients: all keys must be in one slot, and
-	// who does not lead it answers where the leader is; a call without keys
-	// concerns what the node leads.
+	// Cluster marks a call from a Redis Cluster client. All keys must be in one slot, a node that does not lead the
+	// slot replies with a redirect, and a call without keys applies to the partitions that the node leads.
 	Cluster bool
-	// Audience says where such a client is told that it is.
+	// Audience selects the addresses used in redirects to a cluster client.
 	Audience Audience
-	// Client is who waits for the reply; nil: somebody who does not leave before it.
+	// Client is the client waiting for the reply, or nil if the caller never disconnects early.
 	Client *Client
-	// Witness, if set, hears of the execution. Then no replica answers a read that may be behind.
+	// Witness, if set, is notified when the call is executed. It also rules out stale reads.
 	Witness Witness
-	// Trail, if set, hears where the call goes: to the node that leads a partition, or "" while
-	// there is none. It must not block, and may be called after the client has given up.
+	// Trail, if set, is called with the partition and leader that the call is routed to; leader is "" while there is
+	// none. It must not block, and may be called after the client has given up.
 	Trail func(partition uint32, leader string)
-	// Deadline is when waiting for a leader must end; zero: the node's own.
+	// Deadline bounds the wait for a leader. Zero selects the node's default.
 	Deadline time.Time
-	// Out takes the reply; Out.Proto is the client's protocol version. Until
-	// the call is complete it belongs to who executes it.
+	// Out receives the reply; Out.Proto is the client's protocol version. The executor owns Out until the call is
+	// complete.
 	Out Reply
-	// Brief has a read that would take long end at once, without a reply, and make TakesLong true:
-	// for who must not keep others waiting. It is executed again where nobody waits.
+	// Inline marks a read that runs on a goroutine shared with other clients. If the read would be slow, it returns
+	// immediately without a reply and sets NeedsOffload, and the caller runs it again on a goroutine that may block.
 	Brief, TakesLong bool
-	// Locked: a read was not executed, since a transaction over several partitions has one of its keys.
+	// Locked reports that a read was not executed because a cross-partition transaction has locked one of its keys.
 	Locked bool
-	// InFlightSince is no later than the time of any write that the leader has proposed but not applied; 0 if there is none.
-	// A read of a key that has expired since then is Locked, too. FirstTried is when that first happened to the call. Both are
-	// in milliseconds since the Unix epoch.
+	// InFlightSince is a lower bound on the timestamps of the writes that the leader has proposed but not applied, or 0
+	// if there are none. A read of a key that has expired since then is also reported as Locked. FirstTried is when
+	// that first happened to the call. Both are in milliseconds since the Unix epoch.
 	InFlightSince, FirstTried int64
-	// Splits is how often the partition had been split as far as who routed the call knew, and Astray that a read
-	// was not executed, since that is not so any more; see split.go.
+	// Splits is the partition's split count as known to the router. WrongPartition reports that a read was not executed
+	// because that count is out of date; see split.go.
 	Splits int
 	Astray bool
-	// Ordered: the call is part of a pipeline. Such a write must not overtake earlier writes of its client to the same
-	// partition, and such a read reports in ReadAt which state it saw.
+	// Ordered marks a call that is part of a pipeline. An ordered write must not overtake its client's earlier writes
+	// to the same partition, and an ordered read reports the state it saw in ReadAt.
 	Ordered bool
 	ReadAt  Position
 	// OnComplete, if set, is called by Complete or Finish instead of waking a
@@ -59,43 +57,43 @@ type Call struct {
 	wake      chan struct{}
 }
 
-// Position is a state of a partition.
+// Position identifies a revision of a partition's state.
 type Position struct {
-	Known     bool // false for a call that failed, or that was not executed by one partition
+	Known     bool // false if the call failed or was not executed by a single partition
 	Partition uint32
 	Revision  uint64
 }
 
-// Client is whoever sends calls: a connection, or a request over HTTP. One that gives up
-// may send the same again, so of its calls only those are executed that can be at once, as
-// if they had been executed when they came. What would have to wait for a leader is given
-// up. The zero value is ready, and any goroutine may use it.
+// Client is the source of calls: a connection or an HTTP request. A client that disconnects may resend its commands, so
+// its outstanding calls are executed only if that is possible immediately, as if they had run on arrival. Calls that
+// would have to wait for a leader are abandoned. The zero value is ready to use, and a Client is safe for concurrent
+// use.
 type Client struct {
-	// Inquirer is set before the client submits its first script, if it is a Redis client.
+	// Inquirer is set for a Redis client before it submits its first script.
 	Inquirer Inquirer
 
 	left    atomic.Bool
 	hurried atomic.Bool
-	block   atomic.Pointer[func()] // nil: it is not blocked
+	block   atomic.Pointer[func()] // nil unless the client is blocked
 }
 
-// Leave notes that nobody waits for replies any more.
+// Leave records that the client no longer waits for replies.
 func (c *Client) Leave() {
 	c.left.Store(true)
 	c.Hurry()
 }
 
-// Hurry has the client's calls wait for others no longer, neither now nor later.
+// Hurry unblocks the client and makes its future blocking calls time out immediately.
 func (c *Client) Hurry() {
 	c.hurried.Store(true)
 	c.Unblock()
 }
 
-// HasLeft tells whether Leave was called; not of nil.
+// HasLeft reports whether Disconnect was called. It returns false for a nil client.
 func (c *Client) HasLeft() bool { return c != nil && c.left.Load() }
 
-// Block notes that a call of the client waits for others until it is complete, or until end has
-// been called: then it is complete soon. With nil it waits no more.
+// Block marks the client as blocked in a call. Calling end must make that call complete promptly. Block(nil) clears the
+// mark.
 func (c *Client) Block(end func()) {
 	switch {
 	case c == nil:
@@ -109,7 +107,7 @@ func (c *Client) Block(end func()) {
 	}
 }
 
-// Unblock ends such a wait as if its time was over, and tells whether there was one.
+// Unblock ends the client's blocking call as if it had timed out, and reports whether there was one.
 func (c *Client) Unblock() bool {
 	end := c.block.Load()
 	if end != nil {
@@ -118,36 +116,35 @@ func (c *Client) Unblock() bool {
 	return end != nil
 }
 
-// IsBlocked tells whether a call of the client waits for others.
+// IsBlocked reports whether the client is blocked in a call.
 func (c *Client) IsBlocked() bool { return c.block.Load() != nil }
 
-// Audience is by which port clients of Redis Cluster came in. They are told the
-// addresses of that port on all nodes.
+// Audience identifies the port through which a Redis Cluster client connected. The client is given the address of the
+// same port on every node.
 type Audience uint8
 
-// The audiences.
+// The listeners.
 const (
 	Inside    Audience = iota // the cluster port
 	InsideTLS                 // the cluster port with TLS
-	Outside                   // the port for clients that cannot reach the others
-	Audiences = iota          // their number
+	Outside                   // the port for clients that cannot reach the internal ones
+	Audiences = iota          // the number of listeners
 )
 
 const (
 	pending uint32 = iota
-	awaited        // somebody waits on the channel
+	awaited        // a goroutine is waiting on the wake channel
 	complete
 )
 
-// NewCall returns a call without a reply.
+// NewCall returns a pending call.
 func NewCall(spec *Spec, args [][]byte, proto uint8) *Call {
 	c := &Call{wake: make(chan struct{}, 1)}
 	c.Reset(spec, args, proto)
 	return c
 }
 
-// Reset makes the call a new one and keeps its buffers. The earlier call must be
-// complete, and its reply used up.
+// Reset prepares the call for reuse and keeps its buffers. The previous call must be complete and its reply consumed.
 func (c *Call) Reset(spec *Spec, args [][]byte, proto uint8) {
 	c.Spec, c.Args = spec, args
 	c.Brief, c.TakesLong, c.Locked, c.Splits, c.Astray = false, false, false, 0, false
@@ -159,7 +156,7 @@ func (c *Call) Reset(spec *Spec, args [][]byte, proto uint8) {
 		c.wake = make(chan struct{}, 1)
 	}
 	select {
-	case <-c.wake: // left by a Done that nobody received from
+	case <-c.wake: // left over from a Done channel that was never received from
 	default:
 	}
 	c.state.Store(pending)
@@ -172,8 +169,7 @@ func (c *Call) Repeat() {
 	c.state.Store(pending)
 }
 
-// Finish completes the call with what is in Out. It must be called exactly once,
-// on any goroutine.
+// Finish completes the call with the reply in Out. It must be called exactly once, from any goroutine.
 func (c *Call) Finish() {
 	if f := c.OnComplete; f != nil {
 		c.state.Store(complete)
@@ -202,7 +198,7 @@ func (c *Call) Fail(message string) {
 	c.Finish()
 }
 
-// IsComplete tells whether the reply is there.
+// IsComplete reports whether the call has completed.
 func (c *Call) IsComplete() bool { return c.state.Load() == complete }
 
 // Wait waits for the reply and returns it; it is valid until Reset. Only one

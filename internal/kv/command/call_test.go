@@ -122,7 +122,8 @@ func TestKeysThatDependOnEachOtherMustLieInOneSlot(t *testing.T) {
 	require.Equal(t, "-ERR wrong number of key-value pairs\r\n", c.Do(catalogtest.Call(t, "MSETEX 3 a 1 b 2")))
 }
 
-// TestOnePartitionHasAllSlots: what is atomic there takes any keys, but not from cluster clients.
+// TestOnePartitionHasAllSlots checks that with a single partition, atomic commands accept keys in any slots, except
+// from cluster clients.
 func TestOnePartitionHasAllSlots(t *testing.T) {
 	c := catalogtest.NewCluster(1)
 	require.Equal(t, ":1\r\n", c.Do(catalogtest.Call(t, "MSETNX a 1 b 2")))

@@ -1,9 +1,9 @@
 package command
 
-// Category is a set of the categories by which access control groups commands.
+// Category is a set of ACL command categories.
 type Category uint32
 
-// The categories that the table names. The others follow from the flags.
+// The categories. Specs name the exported ones; the others are derived from the flags.
 const (
 	CategoryKeyspace Category = 1 << iota
 	CategorySet
@@ -29,7 +29,7 @@ const (
 	categorySlow
 )
 
-// categoryNames are in the order of Redis.
+// categoryNames lists the categories in the order that Redis uses.
 var categoryNames = []struct {
 	category Category
 	name     string
@@ -42,7 +42,7 @@ var categoryNames = []struct {
 	{CategoryTransaction, "@transaction"}, {CategoryScripting, "@scripting"},
 }
 
-// groupCategories are those of a group's commands that name none themselves. Every group is here.
+// groupCategories maps every command group to the default category of its commands.
 var groupCategories = map[string]Category{
 	"generic":      CategoryKeyspace,
 	"string":       CategoryString,
@@ -58,7 +58,7 @@ var groupCategories = map[string]Category{
 	"transactions": CategoryTransaction,
 	"pubsub":       CategoryPubSub,
 	"scripting":    CategoryScripting,
-	"server":       0, // the flags say it
+	"server":       0, // derived from the flags
 	"cluster":      0,
 }
 
@@ -79,7 +79,7 @@ func (s *Spec) Categories() []string {
 		}
 	}
 	if s.Group == "scripting" {
-		c &^= categoryRead // who may only read must not run scripts by that
+		c &^= categoryRead // granting @read must not allow scripts
 	}
 	if s.Flags&Fast == 0 {
 		c |= categorySlow
@@ -93,7 +93,7 @@ func (s *Spec) Categories() []string {
 	return out
 }
 
-// IsCategory tells whether there is a category of that name, such as "@read".
+// IsCategory reports whether name is a known category, such as "@read".
 func IsCategory(name string) bool {
 	for _, n := range categoryNames {
 		if n.name == name {

@@ -1,20 +1,20 @@
 package command
 
-// Channels says which arguments of a command name channels. Channels are no keys: they lie in no
-// database, and users have rights of their own to them.
+// Channels describes which arguments of a command are channel names. Channels are not keys: they belong to no database
+// and have their own ACL permissions.
 type Channels struct {
-	// First and Last are their places; a negative Last counts from the end, -1 being the last argument.
-	// First 0: there are none.
+	// First and Last are argument indexes. A negative Last counts from the end, -1 being the last argument. First is 0
+	// if the command takes no channels.
 	First, Last int
-	// Patterns: they are patterns of names.
+	// Patterns is set if the arguments are channel patterns.
 	Patterns bool
-	// Sharded: cluster clients send the command to the node that leads the slot of the name.
+	// Sharded is set if cluster clients send the command to the leader of the channel's slot.
 	Sharded bool
-	// Leaving takes no right.
+	// Leaving is set for unsubscribe commands, which need no permission.
 	Leaving bool
 }
 
-// Of returns the channels that a call needs rights to.
+// Of returns the channels for which a call needs permission.
 func (c *Channels) Of(args [][]byte) [][]byte {
 	if c.First == 0 || c.Leaving {
 		return nil

@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// Below returns a number below n for a random one, each with the same chance.
+// Below maps a random 64-bit value to a uniformly distributed integer in [0, n).
 func Below(random uint64, n int) int {
 	high, _ := bits.Mul64(random, uint64(n))
 	return int(high)
 }
 
-// Choose returns count different numbers below n in ascending order, each set of them with the
-// same chance. Count is at most n.
+// Choose returns a uniform random sample of count distinct integers from [0, n), in ascending order. count must not
+// exceed n.
 func Choose(count, n int, random func() uint64) []int {
 	chosen := make([]int, 0, count)
 	if count > n/4 {

@@ -9,8 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// TestEachPlaceIsChosenAsOften compares with the square sums that chance gives: those of 99.99 %
-// of all tries are below.
+// TestEachPlaceIsChosenAsOften is a chi-squared test whose bounds hold for 99.99% of uniform samples.
 func TestEachPlaceIsChosenAsOften(t *testing.T) {
 	const n, tries, highest = 20, 20_000, 53
 	random := rand.New(rand.NewPCG(1, 2)).Uint64

@@ -14,14 +14,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// BenchmarkCollections is what make bench-peers ONLY=types has a node do, without the node: commands for
-// 200 collections of 100 elements, beside SET and GET for as many keys. Those of 10 lie in their key's record.
+// BenchmarkCollections runs the workload of "make bench-peers ONLY=types" without a node: commands on 200 collections
+// of 100 elements, with SET and GET on as many keys for comparison. Collections of 10 elements are packed into their
+// key's record.
 func BenchmarkCollections(b *testing.B) {
 	const elements = 20_000
 	element := func(prefix string, i int) []byte { return fmt.Appendf(nil, "%s%012d", prefix, i) }
 	works := []struct {
 		name, prefix string
-		args         func(key []byte) [][]byte // behind the key
+		args         func(key []byte) [][]byte // the arguments after the key
 	}{
 		{"SET", "text", func([]byte) [][]byte { return [][]byte{fresh()} }},
 		{"GET", "text", func([]byte) [][]byte { return nil }},
@@ -64,7 +65,7 @@ func BenchmarkCollections(b *testing.B) {
 			before := processorTime(b)
 			for i := range b.N {
 				args := calls[i%len(calls)]
-				if spec.IsWrite() && len(args) > 2 && w.name != "ZADD" { // what was never there
+				if spec.IsWrite() && len(args) > 2 && w.name != "ZADD" { // write a new element
 					binary.BigEndian.PutUint64(args[len(args)-1], rand.Uint64())
 				}
 				r.Reset()
@@ -77,7 +78,8 @@ func BenchmarkCollections(b *testing.B) {
 
 func fresh() []byte { return fmt.Appendf(nil, "%016x", rand.Uint64()) }
 
-// processorTime is what the test has used, in nanoseconds: a busy machine does not change it much.
+// processorTime returns the CPU time used by the test in nanoseconds, which barely depends on other load on the
+// machine.
 func processorTime(b *testing.B) int64 {
 	var used syscall.Rusage
 	require.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &used))

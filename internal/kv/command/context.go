@@ -9,61 +9,62 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// Context is what a command runs in. Whoever runs it holds the store's lock, for
-// writing if the command writes.
+// Context is the execution environment of a command. The caller holds the store's lock while the command runs,
+// exclusively if the command writes.
 type Context struct {
 	Store *store.Store
 	// Now is the time in milliseconds since the Unix epoch. For a write it is
 	// the leader's, taken from the batch by Begin.
 	Now int64
-	// Partition and Partitions say which one the store is, out of how many.
+	// Partition is the store's partition, and Partitions the total number of partitions.
 	Partition, Partitions uint32
-	// Databases says which databases of the cluster are whole.
+	// Databases specifies which databases of the cluster are single-partition.
 	Databases ring.Layout
-	// Database is that of commands with the flag WholeDatabase. Keys say themselves in which they are.
-	// Whole: the partition has all of it.
+	// Database is the database that DatabaseWide commands operate on; stored keys encode their own database.
+	// SinglePartition is set if this partition holds all of that database.
 	Database int
 	Whole    bool
-	// Table is what the command is from. Apply and Call.Run set it.
+	// Table is the table that the command belongs to. Apply and Call.Run set it.
 	Table *Table
-	// Served are the calls that took elements which they may have waited for, by ID. Who runs the
-	// context empties it.
+	// Served lists the IDs of the blocking calls that received elements. The context's owner clears it.
 	Served []uint64
-	// InScript: a script has called the command.
+	// InScript is set if the command was called by a script.
 	InScript bool
-	// InLegacyScript: that script is from a batch format before 5, so commands must reply as they did then.
+	// InLegacyScript is set if that script is in a batch of a format before 5, so commands must reply as they did in
+	// that format.
 	InLegacyScript bool
-	// Fed, if set, hears of each key that a script may have added something to.
+	// Fed, if set, is called for each key to which a script may have added elements.
 	Fed func(key []byte)
-	// Messages are what commands have published. Who runs the context sends them, if it led the partition
-	// then, and empties it.
+	// Messages holds the messages published by commands. The context's owner delivers them if it was the leader at the
+	// time, and clears the slice.
 	Messages []Message
-	// Published: a script of the command that Apply ran last has published a message.
+	// Published is set if a script published a message during the last Apply.
 	Published bool
 	// Executed, if set, is called after each command that Execute ran, with its reply.
 	Executed func(spec *Spec, args [][]byte, reply []byte)
 
-	// Split is what a command has told the partition to do. Who runs the context takes it back.
+	// Split is the partition split requested by a command, if any. The context's owner clears it.
 	Split *SplitOff
 
-	// Turned: a command was a step of a transaction over several partitions, so that others may be able to
-	// go on. Unlocked are the keys that are not locked any more; they lie in the arguments. Who runs the
-	// context takes both back.
+	// TxnProgressed is set when a step of a cross-partition transaction has run, so waiting calls may be able to
+	// proceed. Unlocked lists the keys that were unlocked; they alias the command's arguments. The context's owner
+	// clears both.
 	Turned   bool
 	Unlocked [][]byte
 
-	scanned uint32 // the partition that Cursor was asked for
+	scanned uint32 // the partition named by the last cursor passed to Cursor
 
-	gathered map[string]struct{} // see Reaches
-	missing  [][]byte            // see Reaches
-	listed   map[string]struct{} // see HasNames
-	unlisted [][]byte            // see HasNames
+	gathered map[string]struct{} // see CanAccess
+	missing  [][]byte            // see CanAccess
+	listed   map[string]struct{} // see HasKeysMatching
+	unlisted [][]byte            // see HasKeysMatching
 
-	inquiries *Inquiries // see Inquire
+	inquiries *Inquiries // see QueryServer
 
-	brief, long bool // see TakesLong
+	brief, long bool // see ShouldOffload
 
-	// checkLocks: a read runs while the partition has transaction locks. metLock: it came to a key that it has to wait for.
+	// checkLocks is set while a read runs in a partition that has transaction locks. hitLock is set when the read
+	// encounters a key that it must wait for.
 	checkLocks, metLock bool
 	inFlightSince       int64 // see Call.InFlightSince
 
@@ -76,20 +77,20 @@ type Context struct {
 	grown int64 // see Grown
 
 	random rand.PCG // see Random
-	// scratch is room to put a value together; it grows to what was needed.
+	// scratch is a reusable buffer for building values.
 	scratch []byte
 }
 
-// MaxValueBytes is the longest value that a command may make out of shorter ones.
-// It is what a client can send by default, so that nothing is made that could not
-// be copied. It is part of what commands mean, so it is no setting.
+// MaxValueBytes limits the length of a value that a command builds from shorter ones. It equals the default limit on
+// what a client can send, so every value can be copied. It is part of the commands' semantics and therefore not
+// configurable.
 const MaxValueBytes = 64 << 20
 
-// maxScratch is the room that a context keeps from one command to the next.
+// maxScratch is the largest scratch buffer that a context retains between commands.
 const maxScratch = 1 << 20
 
-// SetString makes a key hold a string until expireAt (0: for ever), whatever it held before. What
-// would be expired at once is deleted instead.
+// SetString sets key to a string value, replacing any previous value. An expireAt of 0 means no expiry. If expireAt has
+// already passed, the key is deleted instead.
 func (c *Context) SetString(key, value []byte, expireAt int64) {
 	if expireAt != 0 && expireAt <= c.Now {
 		c.Store.Delete(key)
@@ -98,9 +99,9 @@ func (c *Context) SetString(key, value []byte, expireAt int64) {
 	c.Store.Set(key, value, expireAt)
 }
 
-// Reaches tells whether the store has what a key holds. It has not if the key lies in another partition.
-// Where keys of several were brought together, one that was not is noted, and taken to be absent: all will
-// be done again with it, and nothing stays of what is done now.
+// Reaches reports whether key can be accessed in this store, which is not the case if it belongs to another partition.
+// In a gathered store, a key that has not been fetched is recorded as missing and treated as absent; the current
+// attempt is then discarded and repeated with that key.
 func (c *Context) Reaches(key []byte) bool {
 	if c.gathered != nil {
 		if _, here := c.gathered[string(key)]; !here && key != nil {
@@ -116,19 +117,19 @@ func (c *Context) Reaches(key []byte) bool {
 	return c.Partitions <= 1 || c.Store.Has(key)
 }
 
-// IsGathered tells whether the store is a temporary one, in which the keys of several partitions were brought together.
+// IsGathered reports whether the store is a temporary one that holds copies of keys from several partitions.
 func (c *Context) IsGathered() bool { return c.gathered != nil }
 
-// Grown returns the bytes that large scripts have added since the batch began, and AddGrown adds to them.
+// Grown returns the number of bytes that large scripts have added since the start of the batch.
 func (c *Context) Grown() int64 { return c.grown }
 
-// AddGrown counts what a large script has added; see Grown.
+// AddGrown records bytes added by a large script; see Grown.
 func (c *Context) AddGrown(bytes int64) { c.grown += bytes }
 
-// WroteSame notes that a command has written what was there before, which counts as no change.
+// WroteSame records that the command rewrote the existing value, which does not count as a change.
 func (c *Context) WroteSame() { c.same = true }
 
-// Room returns a buffer of n bytes of unknown content, valid until the next use.
+// Room returns an uninitialized buffer of n bytes, valid until the scratch buffer is next used.
 func (c *Context) Room(n int) []byte {
 	if n > cap(c.scratch) {
 		if n > maxScratch {
@@ -139,38 +140,37 @@ func (c *Context) Room(n int) []byte {
 	return c.scratch[:n]
 }
 
-// Scratch returns an empty buffer to append to, valid until the next use of the room. Keep takes it
-// back.
+// Scratch returns the empty scratch buffer for appending, valid until its next use. Pass the result to KeepScratch to
+// retain its capacity.
 func (c *Context) Scratch() []byte { return c.scratch[:0] }
 
-// Keep remembers a buffer that Scratch returned, if it has grown.
+// Keep retains a buffer obtained from Scratch if it has grown.
 func (c *Context) Keep(b []byte) {
 	if cap(b) > cap(c.scratch) && cap(b) <= maxScratch {
 		c.scratch = b
 	}
 }
 
-// briefElements is how many elements a read may look at while others wait: some 0.1 ms.
+// briefElements is the number of elements that an inline read may visit, which takes about 0.1 ms.
 const briefElements = 1000
 
-// TakesLong tells whether a read of so many elements has to be executed elsewhere, since others wait
-// for who does it here. Then the command returns at once. It asks before it adds to the reply.
+// TakesLong reports whether a read of the given number of elements is too slow to run inline (see Call.Inline). If so,
+// the command must return immediately. Commands call it before writing to the reply.
 func (c *Context) TakesLong(elements int) bool {
 	c.long = c.long || c.brief && elements > briefElements
 	return c.long
 }
 
-// Contexts lends contexts to reads, so that a read allocates nothing. The zero
-// value is ready; any goroutine may use it.
+// Contexts is a pool of contexts that lets reads run without allocating. The zero value is ready to use, and it is safe
+// for concurrent use.
 type Contexts struct {
 	pool  sync.Pool
 	brief briefLocker
 }
 
-// Read runs a read on a store, whose lock it takes, and puts the reply into the
-// call, which it does not complete. Now is in milliseconds since the Unix epoch. If a transaction over
-// several partitions has one of the keys, or the partition has given some away, it only says so (Call.Locked,
-// Call.Astray).
+// Read runs a read under the store's read lock and writes the reply to c.Out without completing the call. now is in
+// milliseconds since the Unix epoch. If a cross-partition transaction has locked one of the keys, or the partition has
+// split since the call was routed, Read only sets Call.Locked or Call.WrongPartition.
 func (p *Contexts) Read(c *Call, st *store.Store, now int64, partition, partitions uint32, databases ring.Layout) {
 	ctx, ok := p.pool.Get().(*Context)
 	if !ok {
@@ -188,7 +188,7 @@ func (p *Contexts) Read(c *Call, st *store.Store, now int64, partition, partitio
 		st.RUnlock()
 	}
 	if c.TakesLong = ctx.long; ctx.long {
-		c.Out.Reset() // a transaction has begun with its reply
+		c.Out.Reset() // a transaction may have written part of its reply
 	}
 	ctx.Store = nil
 	p.pool.Put(ctx)

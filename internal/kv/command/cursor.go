@@ -6,13 +6,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// CursorBits is where the partition begins in the cursor of a scan over the cluster: above
-// the cursor of the partition's store. Both fit into the 53 bits that every client's
-// integers have.
+// CursorBits is the bit offset of the partition number in a cluster-wide scan cursor. The lower bits hold the cursor of
+// the partition's store. Together they fit in 53 bits, which every client can represent exactly.
 const CursorBits = 32
 
-// Cursor returns the place in the partition where a scan goes on, or false after adding the
-// error reply.
+// Cursor parses a cluster-wide cursor and returns the store cursor at which the scan resumes. On failure it writes an
+// error reply and returns false.
 func (c *Context) Cursor(arg []byte, r *Reply) (place uint64, ok bool) {
 	n, ok := ParseCursor(arg)
 	c.scanned = uint32(n >> CursorBits)
@@ -21,13 +20,13 @@ func (c *Context) Cursor(arg []byte, r *Reply) (place uint64, ok bool) {
 		r.Error(ErrCursor)
 		return 0, false
 	case c.scanned != c.Partition && !c.Whole:
-		return store.CursorEnd, true // that one has no keys yet; see Router.standing
+		return store.CursorEnd, true // that partition has no keys yet; see Router.scanOwner
 	}
 	return n & (1<<CursorBits - 1), true
 }
 
-// CursorAfter returns the cluster's cursor for the one that the store's scan gave: at
-// the end of a partition that of the next, and 0 at the end of the last.
+// CursorAfter converts the cursor returned by the store's scan to a cluster-wide cursor. At the end of a partition it
+// returns the start of the next one, and after the last partition 0.
 func (c *Context) CursorAfter(next uint64) uint64 {
 	switch {
 	case c.Whole:
@@ -48,8 +47,7 @@ func cursorPartition(arg []byte, partitions uint32) (uint32, bool) {
 	return uint32(n >> CursorBits), true
 }
 
-// ParseCursor reads a cursor as Redis does with strtoul: what is empty is 0, and a
-// plus sign may stand before it.
+// ParseCursor parses a cursor as Redis does with strtoul: the empty string is 0, and a leading plus sign is allowed.
 func ParseCursor(arg []byte) (uint64, bool) {
 	arg = CString(arg)
 	if len(arg) == 0 {

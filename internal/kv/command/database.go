@@ -8,13 +8,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Clients name keys as they are called in their database, and commands meet the names under which they
-// are stored (see ring.Stored). Enter is the way from the one to the other, Reply.Key the way back.
+// Clients use key names that are local to their database, whereas commands see stored names, which encode the database
+// (see ring.Layout.AppendStoredKey). QualifyKeys converts to stored names, and Reply.Key converts back.
 
 const errMarked = "ERR a key cannot begin with these bytes: ringkv marks keys of whole databases with them"
 
-// Enter gives the keys among the arguments of a command the names under which a database has them. It
-// changes args, and appends the names to room, which it returns. A problem is the error reply.
+// Enter rewrites the keys in args, in place, to their stored names in the given database. The new names are appended to
+// buf, which is returned. A non-empty errMsg is the error reply.
 func (s *Spec) Enter(layout ring.Layout, database int, args [][]byte, room []byte) (_ []byte, problem string) {
 	if !layout.IsWhole(database) && s.OtherDatabase == nil && !anyMarked(args) {
 		return room, ""
@@ -51,8 +51,8 @@ func anyMarked(args [][]byte) bool {
 	return false
 }
 
-// DatabaseArg returns the database that an argument names, or false after adding the error reply. What
-// is no number gets the error invalid, or if that is empty the usual one.
+// DatabaseArg parses a database index. On failure it writes an error reply and returns false. If arg is not a 32-bit
+// integer, the error is invalid, or the standard one if invalid is empty.
 func DatabaseArg(arg []byte, invalid string, r *Reply) (database int, ok bool) {
 	n, isInt := ParseInt(arg)
 	isInt32 := isInt && n >= math.MinInt32 && n <= math.MaxInt32
@@ -71,11 +71,11 @@ func DatabaseArg(arg []byte, invalid string, r *Reply) (database int, ok bool) {
 	return 0, false
 }
 
-// A command with the flag WholeDatabase is about what a partition has of database 0, unless it comes as
+// A DatabaseWide command operates on the partition's share of database 0, unless it is wrapped as
 //
 //	RINGKV.INSIDE anchor command [argument ...]
 //
-// where the anchor names a whole database; see ring.Anchor.
+// where the anchor key identifies a single-partition database; see ring.Anchor.
 var (
 	insideReading = insideSpec("ringkv.inside", ReadOnly|Heavy)
 	insideWriting = insideSpec("ringkv.insidewrite", Write)
@@ -91,7 +91,7 @@ func insideSpec(name string, flags Flags) *Spec {
 
 func isInside(s *Spec) bool { return s.Flags&(WholeDatabase|Internal) == WholeDatabase|Internal }
 
-// InDatabase returns the command that executes one with the flag WholeDatabase in a whole database.
+// InDatabase wraps a DatabaseWide command so that it runs in the given single-partition database.
 func InDatabase(database int, spec *Spec, args [][]byte) (*Spec, [][]byte) {
 	inside := insideReading
 	if spec.IsWrite() {
@@ -100,7 +100,7 @@ func InDatabase(database int, spec *Spec, args [][]byte) (*Spec, [][]byte) {
 	return inside, append([][]byte{[]byte(inside.Name), ring.Anchor(database)}, args...)
 }
 
-// Asked returns the command as the client has sent it that Enter, InDatabase or Move have changed.
+// Asked returns the command as the client sent it, undoing the rewrites of QualifyKeys, InDatabase and Move.
 func Asked(spec *Spec, args [][]byte) (*Spec, [][]byte) {
 	if isInside(spec) {
 		return spec.table.Executable(args[2:]), args[2:]
@@ -120,7 +120,7 @@ func Asked(spec *Spec, args [][]byte) (*Spec, [][]byte) {
 	return spec, plainNames(args)
 }
 
-// plainNames gives the keys among arguments the names that they have in their database.
+// plainNames returns args with stored key names converted to their database-local names.
 func plainNames(args [][]byte) [][]byte {
 	if !anyMarked(args) {
 		return args
@@ -132,7 +132,8 @@ func plainNames(args [][]byte) [][]byte {
 	return plain
 }
 
-// RINGKV.INSIDE anchor command [argument ...]. What Executable refuses does not come here.
+// runInside implements RINGKV.INSIDE anchor command [argument ...]. Executable has already validated the nested
+// command.
 func runInside(c *Context, args [][]byte, r *Reply) {
 	database, whole := c.Database, c.Whole
 	c.Database, c.Whole = ring.Database(args[1]), true
@@ -140,7 +141,7 @@ func runInside(c *Context, args [][]byte, r *Reply) {
 	c.Database, c.Whole = database, whole
 }
 
-// moving is RINGKV.MOVE source destination, with stored names.
+// moving is RINGKV.MOVE source destination. Both arguments are stored key names.
 var moving = &Spec{
 	Name: "ringkv.move", Arity: 3, Format: formats.Databases,
 	Flags: Write | Internal, Scope: Key, KeySpecs: SourceAndDestination(KeyRW|KeyAccess|KeyDelete, KeyOW|KeyInsert),
@@ -159,5 +160,5 @@ func Move(layout ring.Layout, key []byte, from, to int) (*Spec, [][]byte) {
 	return moving, [][]byte{[]byte(moving.Name), layout.Stored(nil, from, key), layout.Stored(nil, to, key)}
 }
 
-// Databases are the commands of nodes that make databases possible, and reads among writes.
+// Databases lists the internal commands that implement multiple databases and logged reads.
 var Databases = []*Spec{insideReading, insideWriting, moving, amongSpec, amongAnySpec}

@@ -2,31 +2,31 @@ package command
 
 import "encoding/binary"
 
-// Decision is how a transaction over several partitions ended: a document of the shelf
-// store.Decisions, in the partition that decides, named by the transaction.
+// Decision records the outcome of a cross-partition transaction. It is stored in the primary partition, in the metadata
+// namespace store.CommitRecords, under the transaction ID. Integers are little endian.
 //
-//	+------+------+-------+-------+--------+
-//	| kind | time | reply | reply | others |   little endian; the first reply is its length
-//	+------+------+-------+-------+--------+
-//	    1      8      4
+//	+--------+------+--------------+-------+-------------+
+//	| status | time | reply length | reply | secondaries |
+//	+--------+------+--------------+-------+-------------+
+//	    1       8          4
 type Decision struct {
 	Kind DecisionKind
-	// Time is that of its entry, in milliseconds since the Unix epoch.
+	// Time is the timestamp of the log entry that wrote the record, in milliseconds since the Unix epoch.
 	Time int64
-	// Reply is what the client's node was told; nothing, if it is long.
+	// Reply is the reply sent to the coordinating node. It is empty if the reply was too long to store.
 	Reply []byte
-	// Others are the commands of the other partitions, as in a batch.
+	// Others holds the commands for the other participants, encoded as in a batch.
 	Others []byte
 }
 
-// DecisionKind is the kind of a Decision.
+// DecisionKind is the state of a transaction in its CommitRecord.
 type DecisionKind uint8
 
-// The kinds.
+// The transaction states.
 const (
 	GivenUp DecisionKind = iota + 1
 	Decided
-	Ended // decided, and all partitions have finished
+	Ended // committed, and all participants have finished
 )
 
 const (
@@ -45,7 +45,7 @@ func (d *Decision) encode() []byte {
 	return append(append(b, reply...), d.Others...)
 }
 
-// ParseDecision reads such a document, or returns false if there is none.
+// ParseDecision decodes a commit record. It returns false if b is empty or malformed.
 func ParseDecision(b []byte) (d Decision, ok bool) {
 	if len(b) < decisionHeader {
 		return d, false
@@ -58,7 +58,7 @@ func ParseDecision(b []byte) (d Decision, ok bool) {
 	return Decision{Kind: DecisionKind(b[0]), Time: int64(binary.LittleEndian.Uint64(b[1:])), Reply: rest[:length], Others: rest[length:]}, true
 }
 
-// Orders returns what the other partitions have to execute.
+// Orders returns the commands that the other participants must execute.
 func (d *Decision) Orders() (orders [][][]byte) {
 	if _, err := countCommands(d.Others); err != nil {
 		return nil

@@ -1,31 +1,30 @@
-// Package command is the vocabulary in which commands are described, sent, logged and answered. What
-// each of them does is in the packages of their types (internal/kv/types), and package catalog puts
-// all into one table.
+// Package command defines how commands are described, routed, logged and answered. The commands themselves are
+// implemented per data type under internal/kv/types, and package catalog collects them into one table.
 //
-// The path of a command: the server resolves it (Table.Resolve) into a Call; a node spreads the call
-// over partitions (Router); the partition's leader packs writes into batches (AppendCommand), which
-// the log carries; each replica applies them (DecodeBatch, Table.Apply). Reads run directly.
+// The server resolves a request (Table.Resolve) and creates a Call. The node routes the call to partitions (Router).
+// The leader of a partition encodes writes into batches (AppendCommand) and appends them to the log, and every replica
+// applies them (DecodeBatch, Table.Apply). Reads bypass the log.
 //
-// # To add a command
+// # Adding a command
 //
-//   - Add a Spec to the table of its type, types/strings/table.go for one: name, arguments, flags,
-//     keys, and a summary in your own words. Format says which builds know it.
-//   - Write its Run function beside it. It gets the value through a door of the Context, such as
-//     String, which answers WRONGTYPE itself, and puts its answer into the Reply.
-//   - The function is deterministic: the same store, Context.Now and arguments give the same store and
-//     the same reply on every replica. It looks at no clock, at no order of a Go map, at no
-//     random numbers but Context.Random, and at no floating point arithmetic that differs between
-//     processors. Commands that change nothing may.
-//   - A write whose value may become longer than its arguments has a Length, so that a full node can
-//     refuse it beforehand.
+//   - Add a Spec to the table of its type, such as types/strings/table.go, with its name, arguments,
+//     flags, keys, and a summary in your own words. Format determines which versions support it.
+//   - Write its Run function in the same package. Run gets the value through a Context accessor such as
+//     String, which replies WRONGTYPE itself, and writes its result to the Reply.
+//   - A write must be deterministic: the same store, Context.Now and arguments must yield the same store
+//     and reply on every replica. It must not depend on the clock, map iteration order, random numbers
+//     other than Context.Random, or floating-point arithmetic that differs between CPUs. Read-only
+//     commands are exempt.
+//   - If a write can produce a value longer than its arguments, set Length, so that a node that is out of
+//     memory can reject it in advance.
 //
-// Semantics and error texts are those of Redis 7.2. Where they are not, the Spec says so
-// (Difference), and docs/use/commands.md, which is made from it.
+// Semantics and error messages follow Redis 7.2. Deviations are recorded in Spec.Difference, from which
+// docs/use/commands.md is generated.
 //
-// # To add a type
+// # Adding a data type
 //
-//   - Give it a store.Kind, and a door in package keyspace.
-//   - Make a folder beside types/strings with a table of Commands, and name it in package catalog.
-//   - Tell groupCategories here which category its group has, and package types/keys what is the same for
-//     all types: the name for TYPE, OBJECT ENCODING, DUMP and RESTORE, COPY.
+//   - Add a store.Kind, and an accessor in package keyspace.
+//   - Create a package next to types/strings with a Commands table, and register it in package catalog.
+//   - Add its group to groupCategories, and extend the generic commands in types/keys: TYPE,
+//     OBJECT ENCODING, DUMP, RESTORE and COPY.
 package command

@@ -5,11 +5,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// The doors to what keys hold. Each is for one type: a missing key gives an empty value, and one that
-// holds another type the error reply and false.
+// This file has the typed accessors for values. Each returns an empty value for a missing key. For a key of another
+// type, it writes a WRONGTYPE error and returns false.
 
-// Item returns what a key holds, whatever its type is. It does not exist (see store.Item) if there
-// is no such key, or if it has expired, also field by field.
+// Item returns the value of a key of any type. The item does not exist (see store.Item) if the key is missing or
+// expired, or if all its fields have expired.
 func (c *Context) Item(key []byte) store.Item {
 	it, _ := c.Store.Get(key)
 	if c.inFlightSince != 0 || c.checkLocks {
@@ -21,8 +21,8 @@ func (c *Context) Item(key []byte) store.Item {
 	return it
 }
 
-// checkExpiry makes a read wait if it finds something expired that a write in flight, or the transaction that has locked the key,
-// may have found alive. Either could extend the key's life, and the key would come back after the read has reported it gone.
+// checkExpiry makes a read wait if it finds expired data that an in-flight write, or the transaction that locked the
+// key, may have seen as live. Either could extend the TTL, and the key would reappear after the read reported it gone.
 func (c *Context) checkExpiry(key []byte, it store.Item) {
 	expired := it.Expired(c.Now)
 	if !expired && (it.Kind != store.Hash || it.Due() == 0 || it.Due() >= c.Now) {
@@ -32,7 +32,8 @@ func (c *Context) checkExpiry(key []byte, it store.Item) {
 	c.metLock = c.metLock || inFlight || c.checkLocks && IsLocked(c.Store, key, nil)
 }
 
-// item returns what a key holds if it is of that kind, or does not exist.
+// item returns the value of a key that is missing or has the given kind. Otherwise it writes a WRONGTYPE error and
+// returns false.
 func (c *Context) item(key []byte, kind store.Kind, r *Reply) (it store.Item, ok bool) {
 	it = c.Item(key)
 	if it.Exists() && it.Kind != kind {
@@ -42,8 +43,8 @@ func (c *Context) item(key []byte, kind store.Kind, r *Reply) (it store.Item, ok
 	return it, true
 }
 
-// String returns the string that a key holds. It is what GET consists of, so it calls as little as it
-// can: an item is copied with each return.
+// String returns the string stored at key. It is the hot path of GET and avoids nested calls, because each return
+// copies the item.
 func (c *Context) String(key []byte, r *Reply) (it store.Item, ok bool) {
 	it, _ = c.Store.Get(key)
 	switch {
@@ -56,7 +57,7 @@ func (c *Context) String(key []byte, r *Reply) (it store.Item, ok bool) {
 	return it, true
 }
 
-// Hash opens the hash that a key holds. Who changes it saves it.
+// Hash opens the hash stored at key. The caller must save it after modifying it.
 func (c *Context) Hash(key []byte, r *Reply) (h keyspace.Hash, ok bool) {
 	it, ok := c.item(key, store.Hash, r)
 	if ok {
@@ -65,7 +66,7 @@ func (c *Context) Hash(key []byte, r *Reply) (h keyspace.Hash, ok bool) {
 	return h, ok
 }
 
-// List opens the list that a key holds. Who changes it saves it.
+// List opens the list stored at key. The caller must save it after modifying it.
 func (c *Context) List(key []byte, r *Reply) (l keyspace.List, ok bool) {
 	it, ok := c.item(key, store.List, r)
 	if ok {
@@ -74,7 +75,7 @@ func (c *Context) List(key []byte, r *Reply) (l keyspace.List, ok bool) {
 	return l, ok
 }
 
-// Set opens the set that a key holds. Who changes it saves it.
+// Set opens the set stored at key. The caller must save it after modifying it.
 func (c *Context) Set(key []byte, r *Reply) (s keyspace.Set, ok bool) {
 	it, ok := c.item(key, store.Set, r)
 	if ok {
@@ -83,7 +84,7 @@ func (c *Context) Set(key []byte, r *Reply) (s keyspace.Set, ok bool) {
 	return s, ok
 }
 
-// SortedSet opens the sorted set that a key holds. Who changes it saves it.
+// SortedSet opens the sorted set stored at key. The caller must save it after modifying it.
 func (c *Context) SortedSet(key []byte, r *Reply) (s keyspace.SortedSet, ok bool) {
 	it, ok := c.item(key, store.SortedSet, r)
 	if ok {
@@ -92,7 +93,7 @@ func (c *Context) SortedSet(key []byte, r *Reply) (s keyspace.SortedSet, ok bool
 	return s, ok
 }
 
-// Stream opens the stream that a key holds. Who changes it saves it.
+// Stream opens the stream stored at key. The caller must save it after modifying it.
 func (c *Context) Stream(key []byte, r *Reply) (s keyspace.Stream, ok bool) {
 	it, ok := c.item(key, store.Stream, r)
 	if ok {

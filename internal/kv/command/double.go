@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// ParseFloat reads a number as strtod does: decimal, hexadecimal or infinite, but not "nan". One that
-// does not fit into 64 bits becomes infinite or zero.
+// ParseFloat parses a number as strtod does. It accepts decimal, hexadecimal and infinite values, but not "nan". A
+// value outside the float64 range becomes infinite or zero, and fits is false.
 func ParseFloat(b []byte) (f float64, fits, ok bool) {
 	digits := bytes.TrimLeft(b, "+-")
 	isHex := len(digits) > 1 && digits[0] == '0' && digits[1]|0x20 == 'x'
@@ -25,7 +25,7 @@ func ParseFloat(b []byte) (f float64, fits, ok bool) {
 	return f, err == nil && (f != 0 || isZero(digits, isHex)), true
 }
 
-// isZero tells whether a number whose value is zero was written as one.
+// isZero reports whether a number that parsed as zero was written as zero, as opposed to underflowing.
 func isZero(digits []byte, isHex bool) bool {
 	exponent := "eE"
 	if isHex {
@@ -37,11 +37,11 @@ func isZero(digits []byte, isHex bool) bool {
 	return !bytes.ContainsAny(digits, "123456789abcdfABCDF")
 }
 
-// exactInteger is up to where whole numbers are written as integers.
+// exactInteger is the largest magnitude at which integral values are formatted as integers.
 const exactInteger = 1 << 62
 
-// AppendDouble adds a number as Redis 7.2 writes it: as short as it can be without becoming another
-// one, and with an exponent if that is shorter than many zeros.
+// AppendDouble appends f as Redis 7.2 formats it: the shortest representation that round-trips, with an exponent if
+// that avoids a long run of zeros.
 func AppendDouble(dst []byte, f float64) []byte {
 	switch {
 	case math.IsInf(f, 1):
@@ -64,15 +64,15 @@ func AppendDouble(dst []byte, f float64) []byte {
 	exponent, _ := strconv.Atoi(string(text[e+1:]))
 	digits := text[:1]
 	if e > 1 {
-		digits = append(digits, text[2:e]...) // over the point
+		digits = append(digits, text[2:e]...) // overwrites the decimal point
 	}
 	return appendDigits(dst, digits, exponent)
 }
 
-// appendDigits adds a number of which the first digit stands for 10^exponent.
+// appendDigits appends the number whose first digit has the place value 10^exponent.
 func appendDigits(dst, digits []byte, exponent int) []byte {
 	n := len(digits)
-	last := exponent - n + 1 // what the last digit stands for
+	last := exponent - n + 1 // the exponent of the last digit
 	switch {
 	case last >= 0 && exponent < n+7:
 		dst = append(dst, digits...)

@@ -5,17 +5,17 @@ import (
 	"strconv"
 )
 
-// ElementScan is a scan through the elements of one key, as SSCAN asks for it.
+// ElementScan holds the parameters of a scan over the elements of one key, such as SSCAN.
 type ElementScan struct {
-	// Cursor is where to go on, and Count about how many elements to look at.
+	// Cursor is the position to resume at, and Count the approximate number of elements to visit.
 	Cursor uint64
 	Count  int
-	// Pattern is what names must match; nil: all do.
+	// Pattern filters element names. Nil matches all.
 	Pattern []byte
 }
 
-// ScanCursor reads the cursor of a scan through elements, or adds the error reply. Redis looks at
-// the key next, and at the options only if there is something to scan.
+// ScanCursor parses the cursor of an element scan, or writes an error reply. Options are parsed separately because
+// Redis checks the key first, and the options only if there is something to scan.
 func ScanCursor(arg []byte, r *Reply) (ElementScan, bool) {
 	cursor, ok := ParseCursor(arg)
 	if !ok {
@@ -24,7 +24,7 @@ func ScanCursor(arg []byte, r *Reply) (ElementScan, bool) {
 	return ElementScan{Cursor: cursor, Count: 10}, ok
 }
 
-// Options reads MATCH and COUNT, or adds the error reply.
+// Options parses MATCH and COUNT, or writes an error reply and returns false.
 func (s *ElementScan) Options(options [][]byte, r *Reply) bool {
 	for ; len(options) > 0; options = options[2:] {
 		switch {
@@ -58,7 +58,7 @@ func (s *ElementScan) TakeAllIfCompact(c *Context, encoding string) {
 	}
 }
 
-// CutOption returns the options that all scans have, and whether one without an argument was among them.
+// CutOption removes a flag without an argument from the scan options, and reports whether it was present.
 func CutOption(options [][]byte, name string) (rest [][]byte, found bool) {
 	for i := 0; i < len(options); i += 2 {
 		if Is(options[i], name) {
@@ -69,24 +69,24 @@ func CutOption(options [][]byte, name string) (rest [][]byte, found bool) {
 	return options, false
 }
 
-// Matches tells whether an element's name is asked for.
+// Matches reports whether an element name matches the pattern.
 func (s *ElementScan) Matches(name []byte) bool {
 	return s.Pattern == nil || GlobMatch(s.Pattern, name)
 }
 
-// longScan is about how long the reply to a scan through elements is at most, whatever COUNT it was given.
+// longScan is the approximate size limit of an element scan's reply, regardless of COUNT.
 const longScan = 32 << 20
 
-// Found collects what a scan finds.
+// Found accumulates the elements returned by a scan.
 type Found struct {
 	n       int
 	replies Reply
 }
 
-// Found returns an empty one.
+// Found returns an empty ScanResult backed by the scratch buffer.
 func (c *Context) Found() Found { return Found{replies: Reply{Buf: c.Scratch()}} }
 
-// Add adds a part of an element, unless the reply is too long already.
+// Add appends one part of an element, such as a field or its value, unless the reply is already too long.
 func (f *Found) Add(part []byte) {
 	if f.replies.IsError() {
 		return
@@ -96,10 +96,10 @@ func (f *Found) Add(part []byte) {
 	f.replies.Fits(0, "scan with NOVALUES, and ask for the long values one by one")
 }
 
-// IsLong tells whether the reply is so long that the rest is left to the next call.
+// IsLong reports whether the reply is large enough that the remaining elements should be left to the next call.
 func (f *Found) IsLong() bool { return len(f.replies.Buf) > longScan }
 
-// Scanned adds the reply to a scan: the cursor to go on with, and what was found.
+// Scanned writes the reply to a scan: the next cursor and the elements found.
 func (c *Context) Scanned(next uint64, f *Found, r *Reply) {
 	if !f.replies.IsError() {
 		r.Array(2)

@@ -11,7 +11,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// TestAScanThatFindsMuchLeavesTheRestToTheNextCall, whatever is scanned and however large its COUNT is.
+// TestAScanThatFindsMuchLeavesTheRestToTheNextCall checks that a large result is split over several calls, regardless
+// of type and COUNT.
 func TestAScanThatFindsMuchLeavesTheRestToTheNextCall(t *testing.T) {
 	var long [3][]byte
 	for i := range long {

@@ -23,34 +23,32 @@ const (
 	ErrBusyKey       = "BUSYKEY Target key name already exists."
 	ErrCursor        = "ERR invalid cursor"
 	ErrCrossSlot     = "CROSSSLOT Keys in request don't hash to the same slot"
-	// ErrCrossSlotPlain is for clients that can choose a database.
+	// ErrCrossSlotPlain is ErrCrossSlot with advice for clients that can select a database.
 	ErrCrossSlotPlain = ErrCrossSlot + ": give the keys the same {hash tag}, or use a single-partition database (SELECT 1, or a new " +
 		"cluster with spec.databases: Whole)"
-	// ErrElsewhere is for scripts where their keys cannot be brought together.
+	// ErrElsewhere is the reply of a script that accesses a key in another partition when its keys cannot be gathered.
 	ErrElsewhere = "ERR Script attempted to access a non local key in a cluster node: name all keys in KEYS, or use a database that is whole, as SELECT 1 does"
-	// ErrOthersElsewhere is part of the errors of other commands that need keys which they do not name.
+	// ErrOthersElsewhere appears in the errors of other commands that need undeclared keys.
 	ErrOthersElsewhere = "its keys may lie in other partitions"
 	ErrOOM             = "OOM command not allowed when used memory > 'maxmemory'."
 )
 
-// Kinds of errors: their first words.
+// Error codes, which are the first word of an error reply.
 const (
-	// UnknownResult is for a write that may or may not have happened, or may
-	// still happen. Clients must not send it again blindly, so it is a word that
-	// no client retries on.
+	// UnknownResult reports a write that may have been applied, or may still be. Clients must not retry it blindly, so
+	// it is a code that no client retries on.
 	UnknownResult = "UNKNOWNRESULT"
-	// ClusterDown is for a command that certainly was not executed and can be
-	// sent again.
+	// ClusterDown reports a command that was definitely not executed and is safe to retry.
 	ClusterDown = "CLUSTERDOWN"
-	// NotLoaded is for a command that was not executed because the data is not all there yet.
+	// NotLoaded reports a command that was not executed because the data is still being loaded.
 	NotLoaded = "LOADING"
 )
 
-// ErrNoCluster answers what a node cannot do before it is in a cluster.
+// ErrNoCluster is the reply of a node that has not joined a cluster yet.
 const ErrNoCluster = ClusterDown + " this node is not part of a cluster yet: wait for the coordinator to add it, or start kvnode with " +
 	"--single-node"
 
-// ErrRestoring answers all commands while a cluster is made from a backup.
+// ErrRestoring is the reply to all commands while the cluster is being restored from a backup.
 const ErrRestoring = NotLoaded + " a backup is being restored: the cluster accepts commands once every node has finished"
 
 // ArityError is the error for a wrong number of arguments.
@@ -58,7 +56,7 @@ func ArityError(fullName string) string {
 	return "ERR wrong number of arguments for '" + fullName + "' command"
 }
 
-// CString returns what C code sees of a string: what comes before a zero byte.
+// CString returns b up to its first zero byte, as C code would see it.
 func CString(b []byte) []byte {
 	if i := bytes.IndexByte(b, 0); i >= 0 {
 		return b[:i]
@@ -66,8 +64,7 @@ func CString(b []byte) []byte {
 	return b
 }
 
-// Is compares an argument with a word in upper case, as strcasecmp does: what follows a zero
-// byte does not count.
+// Is reports whether arg equals the upper-case word, ignoring case. Like strcasecmp, it stops at a zero byte.
 func Is(arg []byte, word string) bool {
 	arg = CString(arg)
 	if len(arg) != len(word) {
@@ -84,14 +81,14 @@ func Is(arg []byte, word string) bool {
 	return true
 }
 
-// KeyName returns the name that a stored key has in its database, for messages.
+// KeyName returns the database-local name of a stored key, for use in messages.
 func KeyName(stored []byte) []byte {
 	_, name := ring.Named(stored)
 	return name
 }
 
-// LacksKeys tells whether a command replied that it did nothing, since it needs keys of other partitions which it does
-// not name. Scripts choose their errors, so it has to be the whole reply of one.
+// LacksKeys reports whether reply says that the command had no effect because it needs undeclared keys from other
+// partitions. Scripts can return arbitrary errors, so for them the entire reply must match.
 func (s *Spec) LacksKeys(reply []byte) bool {
 	if s.Group == "scripting" {
 		return IsElsewhere(reply)
@@ -99,7 +96,7 @@ func (s *Spec) LacksKeys(reply []byte) bool {
 	return len(reply) > 0 && reply[0] == '-' && bytes.Contains(reply, []byte(ErrOthersElsewhere))
 }
 
-// IsElsewhere tells whether a reply is ErrElsewhere or ErrNeedsServer.
+// IsElsewhere reports whether reply is ErrNonLocalKey or ErrNeedsServer.
 func IsElsewhere(reply []byte) bool {
 	return string(reply) == "-"+ErrElsewhere+"\r\n" || string(reply) == "-"+ErrNeedsServer+"\r\n"
 }

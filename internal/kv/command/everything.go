@@ -8,8 +8,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// A transaction over several partitions can lock everything in them. Its key is ring.Everything there, and the lock has the
-// same name in all partitions.
+// everythingLock is the name of the lock that covers a whole partition. A cross-partition transaction takes it by
+// locking ring.WholePartitionKey. The name is the same in all partitions.
 var everythingLock = string(ring.Everything(0, 0))
 
 func lockName(key []byte) string {
@@ -19,7 +19,7 @@ func lockName(key []byte) string {
 	return string(key)
 }
 
-// lockOn returns the document of the lock on a key, or on everything; nil: there is none.
+// lockOn returns the encoded lock on key or on the whole partition, or nil if there is neither.
 func lockOn(st *store.Store, key []byte) []byte {
 	if document := st.Document(store.Transactions, lockName(key)); document != nil {
 		return document
@@ -27,16 +27,17 @@ func lockOn(st *store.Store, key []byte) []byte {
 	return st.Document(store.Transactions, everythingLock)
 }
 
-// LocksEverything tells whether a command locks everything in its partition.
+// LocksEverything reports whether a command locks its whole partition.
 func LocksEverything(s *Spec, args [][]byte) bool {
 	return s.Step == StepLock && slices.ContainsFunc(args[4:], ring.IsEverything)
 }
 
-// concerned returns the partitions that a command is about as a whole, whatever keys it names; nil: there is none.
+// concerned returns the partitions that a command operates on as a whole, regardless of its keys, or nil if there are
+// none.
 func (r *Router) concerned(spec *Spec, args [][]byte) (partitions []uint32) {
 	switch {
 	case spec.Scope == OnePartition:
-		at, _ := cursorPartition(args[1], r.Partitions) // one that makes no sense is refused by any
+		at, _ := cursorPartition(args[1], r.Partitions) // any partition rejects an invalid cursor
 		return []uint32{r.standing(at)}
 	case spec.Scope != Partitions:
 		return nil
@@ -47,8 +48,8 @@ func (r *Router) concerned(spec *Spec, args [][]byte) (partitions []uint32) {
 	return r.all()
 }
 
-// addEverything has the plan of a transaction lock all that its commands concern which are about whole partitions. If the
-// commands run where their keys are brought together, those keys are all there is: see NamesAsked.
+// addEverything adds a partition lock for every partition that one of the commands operates on as a whole. If the
+// commands run on gathered keys rather than in place, they see only those keys; see KeyPattern.
 func (p *Plan) addEverything(commands []*Call, inPlace bool) (locks bool, problem string) {
 	for _, c := range commands {
 		partitions := p.router.concerned(c.Spec, c.Args)
@@ -68,19 +69,19 @@ func (p *Plan) addEverything(commands []*Call, inPlace bool) (locks bool, proble
 			}
 		}
 	}
-	if len(p.Places) == 0 { // it has to begin somewhere
+	if len(p.Places) == 0 { // a plan needs at least one participant
 		p.place(p.router.Partition(p.router.Slot(nil))).addKey(nil)
 	}
 	return locks, ""
 }
 
-// reachesOut tells whether a command has to run where its keys are brought together. KEYS does because it takes long: names
-// are listed before anything is locked.
+// reachesOut reports whether a command must run on gathered keys. KEYS does because it is slow: the keys are listed
+// before any lock is taken.
 func (c *Call) reachesOut() bool {
 	return c.Spec.Name == "keys" || c.Spec.ReachesOut != nil && c.Spec.ReachesOut(c.Spec, c.Args)
 }
 
-// all returns the partitions that there are.
+// all returns all existing partitions.
 func (r *Router) all() (partitions []uint32) {
 	for p := range r.Partitions {
 		if r.exists(p) {
@@ -90,7 +91,8 @@ func (r *Router) all() (partitions []uint32) {
 	return partitions
 }
 
-// partitionsOf returns those where databases lie that arguments name, or false after adding the error reply.
+// partitionsOf returns the partitions that hold the given databases. On failure it writes an error reply and returns
+// false.
 func (r *Router) partitionsOf(databases [][]byte, out *Reply) (partitions []uint32, ok bool) {
 	for _, arg := range databases {
 		database, ok := DatabaseArg(arg, "", out)
@@ -107,8 +109,8 @@ func (r *Router) partitionsOf(databases [][]byte, out *Reply) (partitions []uint
 	return slices.Compact(partitions), true
 }
 
-// routeDatabases is Route for a call that is about two databases as a whole, which it names first. It adds everything in the
-// partitions where they lie to the keys, if there are several.
+// routeDatabases routes a call whose first two arguments are databases that it operates on as a whole. If they span
+// several partitions, it appends the partition lock keys to the arguments.
 func (r *Router) routeDatabases(dst []Part, c *Call) []Part {
 	partitions, ok := r.partitionsOf(c.Args[1:3], &c.Out)
 	switch {
@@ -125,7 +127,7 @@ func (r *Router) routeDatabases(dst []Part, c *Call) []Part {
 	return append(dst, Part{Partition: Several, Call: c})
 }
 
-// withEverything returns the arguments of a call that is about two databases with everything in their partitions.
+// withEverything returns the arguments of a two-database call followed by the lock keys of the given partitions.
 func (r *Router) withEverything(args [][]byte, partitions []uint32) [][]byte {
 	args = slices.Clip(args[:3])
 	for _, p := range partitions {

@@ -2,10 +2,10 @@ package command
 
 import "math"
 
-// ExpireUnit says how to read an argument that tells when a key expires.
+// ExpireUnit specifies how to interpret an expiry argument.
 type ExpireUnit uint8
 
-// The units, by the options that Redis has for them.
+// The units, named after the Redis options.
 const (
 	NoUnit ExpireUnit = iota
 	EX                // seconds from now
@@ -29,8 +29,8 @@ func ExpireUnitOf(opt []byte) ExpireUnit {
 	return NoUnit
 }
 
-// ExpireMillis turns an expiry argument into milliseconds since the Unix epoch, or
-// adds the error reply.
+// ExpireMillis converts an expiry argument to milliseconds since the Unix epoch, or writes an error reply and returns
+// false.
 func (c *Context) ExpireMillis(arg []byte, unit ExpireUnit, fullName string, r *Reply) (int64, bool) {
 	at, ok := IntArg(arg, r)
 	if !ok {
@@ -54,7 +54,7 @@ func (c *Context) ExpireMillis(arg []byte, unit ExpireUnit, fullName string, r *
 	return at, true
 }
 
-// ExpireTimeError adds the error for a time that makes no sense.
+// ExpireTimeError writes the error for an invalid expiry time.
 func (r *Reply) ExpireTimeError(fullName string) {
 	r.Error("ERR invalid expire time in '" + fullName + "' command")
 }

@@ -5,9 +5,8 @@ import (
 	"math/big"
 )
 
-// LongDouble is the floating point number that Redis counts with: the 80-bit
-// format of x86, with a mantissa of 64 bits. It is computed with integers, so
-// every processor gives the same result, digit by digit that of Redis.
+// LongDouble is the floating-point type that Redis uses for increments: the x86 80-bit format with a 64-bit mantissa.
+// It is implemented with integer arithmetic, so results match Redis exactly on every CPU.
 type LongDouble struct {
 	f        big.Float // zero value: 0
 	infinite bool
@@ -18,13 +17,12 @@ const (
 	maxExponent      = 16384  // of a finite number, as 0.1mmm x 2^e
 	minExponent      = -16445 // of the smallest number that is not rounded to 0
 	maxFloatArgument = 5 * 1024
-	// Decimal numbers beyond these are surely out of range. The check keeps
-	// 1e999999999 from costing more than a look.
+	// Decimal exponents beyond this are certainly out of range. The check keeps inputs such as 1e999999999 cheap to
+	// reject.
 	maxDecimalExponent = 5000
 )
 
-// ParseLongDouble reads a number as strtold does, and refuses what Redis refuses:
-// blanks, not a number, out of range.
+// ParseLongDouble parses a number as strtold does. Like Redis, it rejects whitespace, NaN and out-of-range values.
 func ParseLongDouble(b []byte) (LongDouble, bool) {
 	var d LongDouble
 	if len(b) == 0 || len(b) >= maxFloatArgument {
@@ -66,8 +64,7 @@ func ParseLongDouble(b []byte) (LongDouble, bool) {
 	return d, true
 }
 
-// plausible refuses characters that the parser below would take for more than
-// strtold does.
+// plausible rejects characters that big.Float.Parse accepts but strtold does not.
 func plausible(digits []byte, base int) bool {
 	allowed := "0123456789.eE+-"
 	if base == 16 {
@@ -81,7 +78,7 @@ func plausible(digits []byte, base int) bool {
 	return len(digits) > 0 && digits[0] != '+' && digits[0] != '-'
 }
 
-// wellFormed tells whether a text that can only be a zero is a number.
+// wellFormed reports whether text, whose mantissa digits are all zero, is a valid number.
 func wellFormed(text string) bool {
 	mantissa := text
 	for i := 0; i < len(text); i++ {
@@ -106,8 +103,8 @@ func wellFormed(text string) bool {
 	return err == nil
 }
 
-// magnitude looks at an unsigned decimal number: 0 if all its digits are zero, 1 if
-// it is surely too large or too small, 2 otherwise.
+// magnitude classifies an unsigned decimal number. It returns 0 if all its digits are zero, 1 if it is certainly too
+// large or too small, and 2 otherwise.
 func magnitude(digits []byte) int {
 	mantissa, exponent := digits, 0
 	if i := bytes.IndexAny(digits, "eE"); i >= 0 {
@@ -143,7 +140,7 @@ func magnitude(digits []byte) int {
 	return 0
 }
 
-// Plus adds two numbers; false means that the sum is infinite or not a number.
+// Plus returns d+e, or false if the sum is infinite or NaN.
 func (d LongDouble) Plus(e LongDouble) (LongDouble, bool) {
 	if d.infinite || e.infinite {
 		return LongDouble{}, false
@@ -154,10 +151,10 @@ func (d LongDouble) Plus(e LongDouble) (LongDouble, bool) {
 	return sum, sum.f.Sign() == 0 || sum.f.MantExp(nil) <= maxExponent
 }
 
-// Sign returns -1, 0 or 1, as the number is; of an infinite one 0.
+// Sign returns -1, 0 or 1 according to the sign of d. It returns 0 if d is infinite.
 func (d LongDouble) Sign() int { return d.f.Sign() }
 
-// Text is the number with at most 17 digits after the point, never an exponent.
+// Text formats d with at most 17 fractional digits and no exponent.
 func (d LongDouble) Text() []byte {
 	b := d.f.Append(nil, 'f', 17)
 	b = bytes.TrimRight(b, "0")

@@ -14,7 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// oneReply returns what follows the reply that b begins with, or false.
+// oneReply skips the first reply in b and returns the rest, or false if it is malformed.
 func oneReply(b []byte) (rest []byte, ok bool) {
 	end := bytes.Index(b, []byte("\r\n"))
 	if end < 1 {
@@ -46,7 +46,7 @@ func oneReply(b []byte) (rest []byte, ok bool) {
 	return nil, false
 }
 
-// mayTakeMegabytes tells whether a command names a place far away in a value.
+// mayTakeMegabytes reports whether a command addresses a large offset in a value.
 func mayTakeMegabytes(spec *command.Spec, args [][]byte) bool {
 	switch spec.Name {
 	case "setrange", "setbit":
@@ -57,9 +57,9 @@ func mayTakeMegabytes(spec *command.Spec, args [][]byte) bool {
 	return false
 }
 
-// FuzzCommands runs lines of words, separated by 0xff and 0xfe. Whatever comes,
-// each command gives one well-formed reply, and a store with another past that
-// takes the writes from a batch ends up with the same content.
+// FuzzCommands runs commands whose lines and words are separated by 0xff and 0xfe. Each command must produce one
+// well-formed reply, and a store with a different history that applies the writes from a batch must end up with the
+// same contents.
 func FuzzCommands(f *testing.F) {
 	for _, line := range []string{
 		"SET\xffk\xffv\xffEX\xff10\xfeGET\xffk\xfeGETEX\xffk\xffPERSIST", "INCRBYFLOAT\xffk\xff1e10\xfeAPPEND\xffk\xffx\xfeKEYS\xff[*",
@@ -83,7 +83,7 @@ func FuzzCommands(f *testing.F) {
 			r := command.Reply{Proto: proto}
 			spec := catalog.Commands.Resolve(args, &r)
 			if spec != nil && spec.Run == nil {
-				continue // the server's
+				continue // answered by the server
 			}
 			if spec != nil && mayTakeMegabytes(spec, args) {
 				continue

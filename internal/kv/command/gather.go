@@ -8,12 +8,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// gatheredRevision is above all versions that a key can have: what has a higher one was changed where
-// the keys were brought together.
+// gatheredRevision exceeds every real key version, so a key with a higher version was modified in the gathered store.
 const gatheredRevision = 1 << 58
 
-// runTogether executes the call in a store that has what Look has brought, and makes the partitions
-// take over what has changed.
+// runTogether loads the values exported in the read phase into a temporary store, executes the call there, and plans
+// the writes that copy the modified keys back to their partitions.
 func (p *Plan) runTogether() {
 	p.act, p.answer = &Spread{router: p.router}, &Reply{Proto: p.call.Out.Proto}
 	c := &Context{Store: store.New(0), Partitions: 1, Databases: p.router.Databases, Table: p.call.Spec.table, gathered: map[string]struct{}{}, listed: p.Listed}
@@ -66,7 +65,7 @@ func (p *Plan) runIn(c *Context) {
 		p.Library(c.Store)
 	}
 	replies := &Spread{router: p.router}
-	var out Reply // of all commands, so that the limit holds for their sum
+	var out Reply // shared by all commands, so that the size limit applies to their total
 	out.allowance = p.call.Allowance()
 	ends := make([]int, len(commands))
 	for i, command := range commands {
@@ -85,7 +84,7 @@ func (p *Plan) runIn(c *Context) {
 	p.answer = p.replyOf(replies)
 }
 
-// takeOver has a partition take over those of its keys that have changed.
+// takeOver plans the write that copies a participant's modified keys back to it.
 func (p *Plan) takeOver(st *store.Store, at *Place, wasThere map[string]bool) {
 	var changed [][]byte
 	for _, key := range at.keys {

@@ -10,21 +10,20 @@ func GlobMatch(pattern, s []byte) bool {
 	return (&globbing{steps: math.MaxInt}).match(pattern, s, 0)
 }
 
-// GlobMatchWithin is GlobMatch with a bound on its work, in characters that are compared. When
-// that does not do, nothing matches.
+// GlobMatchWithin is like GlobMatch but compares at most steps characters. It returns false if that limit is exceeded.
 func GlobMatchWithin(pattern, s []byte, steps int) bool {
 	return (&globbing{steps: steps}).match(pattern, s, 0)
 }
 
 const maxGlobNesting = 1000
 
-// globbing is what one comparison remembers.
+// globbing holds the state of one match.
 type globbing struct {
-	skip  bool // no longer match of an earlier star can help any more
-	steps int  // that are left
+	skip  bool // backtracking to an earlier star cannot succeed
+	steps int  // remaining comparisons
 }
 
-// at is pattern[i], or 0 beyond the end.
+// at returns b[i], or 0 if i is out of range.
 func at(b []byte, i int) byte {
 	if i < len(b) {
 		return b[i]
@@ -89,8 +88,8 @@ func (g *globbing) match(p, s []byte, nesting int) bool {
 	return len(p) == 0 && len(s) == 0
 }
 
-// globSet matches c against the set whose inside p begins with. It returns the
-// pattern from the last character of the set on.
+// globSet matches c against a character set. p starts after the opening bracket. It also returns the rest of the
+// pattern, starting at the last character of the set.
 func globSet(p []byte, c byte) (match bool, last []byte) {
 	negate := at(p, 0) == '^'
 	if negate {
@@ -108,7 +107,7 @@ func globSet(p []byte, c byte) (match bool, last []byte) {
 		case i < len(p) && p[i] == ']':
 			return match != negate, p[i:]
 		case i >= len(p):
-			// The caller goes one further, to the end of the pattern.
+			// The caller skips one more byte, which takes it to the end of the pattern.
 			return match != negate, []byte{0}
 		case len(p)-i >= 3 && p[i+1] == '-':
 			from, to := int8(p[i]), int8(p[i+2])

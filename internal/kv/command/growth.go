@@ -2,10 +2,9 @@ package command
 
 import "github.com/ringkv/ringkv/internal/kv/store"
 
-// Growth returns about how many bytes more than it carries a write may add to its
-// partition: a few bytes can ask for 64 MiB. It needs the store's lock for reading.
-// A write that is refused, or finds another value when it is executed, adds less,
-// or what others have added that were asked for before it.
+// Growth estimates how many bytes a write may add to its partition beyond the size of its arguments; a few bytes of
+// arguments can allocate 64 MiB. The caller must hold the store's read lock. A write that fails, or finds a different
+// value when it runs, adds less than the estimate, apart from growth already estimated for earlier writes.
 func (c *Call) Growth(st *store.Store) (sum int64) {
 	if c.Spec.Program == nil {
 		return c.Spec.Growth(st, c.Args)
@@ -14,10 +13,10 @@ func (c *Call) Growth(st *store.Store) (sum int64) {
 	return sum
 }
 
-// MayGrow tells whether Growth is worth a look.
+// MayGrow reports whether Growth can be nonzero for the command.
 func (s *Spec) MayGrow() bool { return s.Length != nil || s.Program != nil && s.Flags&DenyOOM != 0 }
 
-// Growth is that of a call of the command.
+// Growth is like Call.Growth for a single command with the given arguments.
 func (s *Spec) Growth(st *store.Store, args [][]byte) int64 {
 	if s.Length == nil {
 		return 0
@@ -26,7 +25,7 @@ func (s *Spec) Growth(st *store.Store, args [][]byte) int64 {
 	return max(0, length-ValueLength(st, key)-int64(CommandSize(args)))
 }
 
-// ValueLength returns the length of what a key holds, for the Length of a Spec.
+// ValueLength returns the length of the value at key, for use in Spec.Length.
 func ValueLength(st *store.Store, key []byte) int64 {
 	it, _ := st.Get(key)
 	return int64(len(it.Value))

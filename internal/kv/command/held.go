@@ -1,14 +1,13 @@
 package command
 
-// Held says how the leader of a partition holds a read until there is something to tell: for commands
-// that have it, Spec.Wait returns for how long.
+// Held describes how a partition's leader holds a read until it has results. Spec.Wait returns the timeout of such a
+// command.
 type Held struct {
-	// GoOn tells whether the reply to a call tells nothing, and up to which revision. If so the call becomes
-	// the question for what comes after.
+	// GoOn reports whether the call's reply is empty, and up to which revision. If so, it rewrites the call to ask for
+	// changes after that revision.
 	GoOn func(c *Call) (revision uint64, ok bool)
-	// Interest returns the keys that a call is about, or what they begin with.
+	// Interest returns the keys or key prefixes that the call is waiting on.
 	Interest func(c *Call) (filters [][]byte, areKeys bool)
-	// SkipTo has a call that GoOn has prepared go on after a later revision, up to which nothing is of
-	// interest.
+	// SkipTo advances a call prepared by Continue to a later revision, up to which there are no relevant changes.
 	SkipTo func(c *Call, revision uint64)
 }

@@ -2,12 +2,13 @@ package command
 
 import "strconv"
 
-// A script may call commands that describe a server, such as INFO and PUBSUB NUMSUB. Replicas would answer them differently,
-// so they are never executed while a log entry is applied. There the script does nothing and replies ErrNeedsServer. The
-// client's node then runs it as it runs a cross-partition script: once, on a locked copy of its keys, with only the effects
-// going into the log. The node answers each inquiry between two attempts, when it holds no locks.
+// A script may call commands that describe the server, such as INFO and PUBSUB NUMSUB. Replicas would answer such
+// server queries differently, so they are never executed while a log entry is applied; the script has no effect there
+// and replies ErrNeedsServer. The client's node then runs it like a cross-partition script: once, on a locked copy of
+// its keys, with only the effects written to the log. The node answers each query between attempts, while it holds no
+// locks.
 
-// ErrNeedsServer is the reply of such a script where the client's node cannot take it over.
+// ErrNeedsServer is the reply of such a script when the client's node cannot run it itself.
 const ErrNeedsServer = "ERR Script attempted to call a server command, such as INFO or PUBSUB: " +
 	"use the standard port and, inside MULTI, pass the command name to redis.call as a literal"
 
@@ -16,16 +17,16 @@ const maxInquiries = 100
 // Inquirer executes a command of Connection scope for a client's script. It may block, and any goroutine may call it.
 type Inquirer func(spec *Spec, args [][]byte, r *Reply)
 
-// Inquiries are the server commands that the scripts of one call have asked for, with their replies. The zero value is empty.
+// Inquiries holds the server commands issued by the scripts of one call, and their replies. The zero value is empty.
 type Inquiries struct {
 	replies map[string]*Reply // by protocol version and arguments
 	open    []*Call
 }
 
-// AreOpen reports whether an inquiry has no reply yet.
+// AreOpen reports whether any query is still unanswered.
 func (q *Inquiries) AreOpen() bool { return q != nil && len(q.open) > 0 }
 
-// Answer has the client's server answer the open inquiries.
+// Answer executes the pending queries on the client's server.
 func (q *Inquiries) Answer(client *Client) {
 	for _, call := range q.open {
 		if client == nil || client.Inquirer == nil {
@@ -37,8 +38,8 @@ func (q *Inquiries) Answer(client *Client) {
 	q.open = nil
 }
 
-// Inquire adds the reply to a command that describes the server. If that is not known here, or not yet, it returns false:
-// the script must then undo what it did.
+// Inquire appends the reply to a server query. It returns false if the reply is not available, or not yet; the script
+// must then be rolled back.
 func (c *Context) Inquire(spec *Spec, args [][]byte, r *Reply) bool {
 	q := c.inquiries
 	if q == nil {

@@ -5,8 +5,8 @@ import "fmt"
 // ErrNotPositive is the error reply for a number that must not be negative.
 const ErrNotPositive = "ERR value is out of range, must be positive"
 
-// IntBetween reads an argument from a range of integers, or adds the error reply: instead, if that
-// is not empty.
+// IntBetween parses an integer in [low, high]. On failure it writes errMsg, or the standard error if errMsg is empty,
+// and returns false.
 func IntBetween(arg []byte, low, high int64, instead string, r *Reply) (int64, bool) {
 	n, ok := ParseInt(arg)
 	switch {

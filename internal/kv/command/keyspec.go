@@ -1,47 +1,44 @@
 package command
 
-// KeySpec says where some of a command's keys are among its arguments, and what
-// the command does with them, in the terms of Redis 7: the search begins at an
-// index and goes on by a range or by a count.
+// KeySpec locates some of a command's keys among its arguments and describes how the command uses them. As in Redis 7
+// key specifications, the search starts at an index and covers a range or a counted number of keys.
 type KeySpec struct {
 	Flags KeyFlags
-	// Begin is the index of the first key; with ByCount that of the argument
-	// that holds the number of keys, which follow it.
+	// Begin is the index of the first key. With ByCount, it is the index of the key count that precedes the keys.
 	Begin int
 	// Last is the last key relative to the first or, if negative, counted from
 	// the end, -1 being the last argument. It is not used with ByCount.
 	Last int
-	// Step is the distance from key to key.
+	// Step is the distance between consecutive keys.
 	Step    int
 	ByCount bool
-	// After, if set, is a word in upper case that stands before the only key, or before all if Last
-	// is -1, anywhere from Begin on; the last one counts. Skip says how many arguments follow other words, so that none of
-	// them is taken for it.
+	// After, if set, is an upper-case keyword, at or after Begin, that precedes the only key, or all keys if Last is
+	// -1. For a single key, the last occurrence wins. Skip maps other keywords to their argument counts, so that their
+	// arguments are not mistaken for After.
 	After string
 	Skip  map[string]int
-	// Told: COMMAND INFO tells of After, so that clients look for it.
+	// Told makes COMMAND INFO report After, so that clients search for it.
 	Told bool
-	// Half: an argument belongs to each of the keys behind After, and those follow all keys.
+	// Half is set if the keys that follow After are themselves followed by one argument per key, as in XREAD.
 	Half bool
-	// Others, if set, tells whether the command reads keys that are named by what others hold. Only
-	// who may read all keys may use it so. Such a spec finds no arguments.
+	// Others, if set, reports whether the command reads keys whose names are derived from stored values, as SORT BY
+	// does. That requires read permission on all keys. Such a spec matches no arguments.
 	Others func(args [][]byte) bool
 	// Notes are shown by COMMAND INFO.
 	Notes string
-	// Vary gives the flags that certain arguments have, for a spec with
-	// VariableFlags.
+	// Vary returns the flags for the given arguments. It is set for specs with KeyVariableFlags.
 	Vary func(args [][]byte) KeyFlags
 }
 
-// KeyFlags say what a command does with a key. One of the first four describes the
-// key as a whole, the others the value that the user gave or gets.
+// KeyFlags describe how a command uses a key. Exactly one of the first four applies to the key as a whole; the others
+// describe access to the user data in its value.
 type KeyFlags uint16
 
 // The flags, in the order in which COMMAND shows them.
 const (
 	KeyRO            KeyFlags = 1 << iota // reads the key
-	KeyRW                                 // changes what is there
-	KeyOW                                 // replaces what is there
+	KeyRW                                 // reads and modifies the key
+	KeyOW                                 // overwrites the key
 	KeyRM                                 // deletes the key
 	KeyAccess                             // returns or copies the value
 	KeyUpdate                             // changes the value
@@ -63,20 +60,20 @@ func (f KeyFlags) Names() []string {
 	return out
 }
 
-// Needs returns which rights a command needs for a key, by what it does with it. One that only asks
-// whether there is such a key needs neither, but the key must be one of the user's.
+// Needs returns the ACL permissions that a command needs on the key. A command that only checks for existence needs
+// neither, but the key must still match one of the user's patterns.
 func (f KeyFlags) Needs() (reads, writes bool) {
 	const changes = KeyOW | KeyRM | KeyUpdate | KeyInsert | KeyDelete
 	reads = f&KeyAccess != 0
 	return reads, f&changes != 0 || f&KeyRW != 0 && !reads
 }
 
-// HasKeys tells whether the command takes keys.
+// HasKeys reports whether the command takes keys.
 func (s *Spec) HasKeys() bool { return len(s.KeySpecs) > 0 }
 
-// KeyRange returns the argument positions of the keys that the first spec finds, and others that
-// follow them: first, first+step, ... up to and including last. There are none if last is below first, as when the
-// arguments make no sense. The arguments begin with the command's name.
+// KeyRange returns the argument indexes of the keys of the first key spec and of any adjacent specs: first, first+step,
+// and so on through last. If there are no keys, as with invalid arguments, last is less than first. args[0] is the
+// command name.
 func (s *Spec) KeyRange(args [][]byte) (first, last, step int) {
 	switch {
 	case s.FirstKey > 0:
@@ -87,7 +84,7 @@ func (s *Spec) KeyRange(args [][]byte) (first, last, step int) {
 	return 0, -1, 1
 }
 
-// keyRange finds the last of the keys that lie among so many arguments.
+// keyRange clamps a key range to argc arguments and aligns its end to step.
 func keyRange(begin, end, step, argc int) (first, last, _ int) {
 	if begin >= argc {
 		return 0, -1, 1
@@ -127,7 +124,7 @@ func (k *KeySpec) Find(args [][]byte) (first, last, step int) {
 	return k.Begin + 1, k.Begin + 1 + (int(n)-1)*k.Step, k.Step
 }
 
-// IsOpen tells whether the keys have no certain place.
+// IsOpen reports whether the spec's keys have no fixed position.
 func (k *KeySpec) IsOpen() bool { return k.After != "" || k.Others != nil }
 
 func (k *KeySpec) findAfter(args [][]byte) (first, last, step int) {
@@ -154,8 +151,7 @@ func (k *KeySpec) findAfter(args [][]byte) (first, last, step int) {
 	return first, last, 1
 }
 
-// Locate returns what the command does with the spec's keys, and where they are as KeyRange does.
-// The arity has been checked.
+// Locate returns the flags of the spec's keys, and their positions as KeyRange does. The arity must have been checked.
 func (k *KeySpec) Locate(args [][]byte) (flags KeyFlags, first, last, step int) {
 	flags = k.Flags
 	if k.Vary != nil {
@@ -171,8 +167,8 @@ type KeyArg struct {
 	Flags KeyFlags
 }
 
-// KeyArgs returns the keys of a command, whose arity has been checked, in the order
-// of the specs. There are none when the arguments make no sense.
+// KeyArgs returns the keys of a command in key spec order, or none if the arguments are invalid. The arity must have
+// been checked.
 func (s *Spec) KeyArgs(args [][]byte) []KeyArg {
 	var out []KeyArg
 	for i := range s.KeySpecs {
@@ -184,7 +180,7 @@ func (s *Spec) KeyArgs(args [][]byte) []KeyArg {
 	return out
 }
 
-// AnyKey tells whether f returns true for one of the keys of a command. Nothing is allocated.
+// AnyKey reports whether f returns true for any key of the command. It does not allocate.
 func (s *Spec) AnyKey(args [][]byte, f func(key []byte) bool) bool {
 	for k := range s.KeySpecs {
 		first, last, step := s.KeySpecs[k].Find(args)
@@ -197,9 +193,8 @@ func (s *Spec) AnyKey(args [][]byte, f func(key []byte) bool) bool {
 	return false
 }
 
-// deriveKeyRange makes the one range of FirstKey, LastKey and KeyStep from the
-// specs, as Redis does for the clients that know no specs: from a spec alone, or
-// from several that follow each other. What does not fit has MovableKeys.
+// deriveKeyRange computes FirstKey, LastKey and KeyStep from a single key spec or from adjacent ones, as Redis does for
+// clients that do not support key specs. It sets MovableKeys if the keys do not fit in one range.
 func (s *Spec) deriveKeyRange() {
 	for i, k := range s.KeySpecs {
 		last := k.Last
@@ -217,22 +212,22 @@ func (s *Spec) deriveKeyRange() {
 	}
 }
 
-// Ways to write the most common specs down.
+// Constructors for the most common key specs.
 
 // OneKey is a single key at argument 1.
 func OneKey(flags KeyFlags) []KeySpec { return KeyAt(1, flags) }
 
-// KeyAt is a single key at an argument.
+// KeyAt is a single key at argument begin.
 func KeyAt(begin int, flags KeyFlags) []KeySpec {
 	return []KeySpec{{Flags: flags, Begin: begin, Step: 1}}
 }
 
-// AllKeys are all arguments, or those of which every other is a value.
+// AllKeys is a key at every step-th argument, starting at argument 1.
 func AllKeys(step int, flags KeyFlags) []KeySpec {
 	return []KeySpec{{Flags: flags, Begin: 1, Last: -1, Step: step}}
 }
 
-// SourceAndDestination are arguments 1 and 2.
+// SourceAndDestination is a source key at argument 1 and a destination key at argument 2.
 func SourceAndDestination(source, destination KeyFlags) []KeySpec {
 	return []KeySpec{{Flags: source, Begin: 1, Step: 1}, {Flags: destination, Begin: 2, Step: 1}}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// TestAllKeysOfACallCount: a key that a later spec finds decides as well where a call belongs, and
-// whether it can be executed at all.
+// TestAllKeysOfACallCount checks that keys found by later key specs also determine where a call is routed and whether
+// it can be executed.
 func TestAllKeysOfACallCount(t *testing.T) {
 	read := command.KeySpec{Flags: command.KeyRO, Begin: 1, Step: 1}
 	store := command.KeySpec{Flags: command.KeyOW, Begin: 2, After: "STORE", Skip: map[string]int{"LIMIT": 2, "BY": 1}}

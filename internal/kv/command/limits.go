@@ -3,15 +3,14 @@ package command
 import "strconv"
 
 const (
-	// MaxElements is how many elements a key can have.
+	// MaxElements is the maximum number of elements in a collection.
 	MaxElements = 1<<32 - 1
-	// MaxReplyBytes is how long the reply to one command about many elements can become. It
-	// decides whether writes such as LPOP are executed, so it is the same everywhere. Longer ones
-	// could not be forwarded between nodes.
+	// MaxReplyBytes is the maximum size of a command's multi-element reply. Longer replies could not be forwarded
+	// between nodes. It determines whether writes such as LPOP are executed, so it must be the same on all nodes.
 	MaxReplyBytes = 120 << 20
 )
 
-// HasRoom tells whether a key with so many elements may get so many more, or adds the error reply.
+// HasRoom reports whether a collection of length elements can take more elements. If not, it writes an error reply.
 func (r *Reply) HasRoom(length, more int) bool {
 	if length+more <= MaxElements {
 		return true
@@ -20,9 +19,9 @@ func (r *Reply) HasRoom(length, more int) bool {
 	return false
 }
 
-// Fits tells whether what was added since the reply had so many bytes is not too long. Otherwise an
-// error takes its place, which says what to do instead. Whoever adds many elements asks after each
-// of them, and changes nothing before.
+// Fits reports whether the part of the reply after offset from is within MaxReplyBytes. If not, it replaces that part
+// with an error that ends with advice. A command that returns many elements calls Fits after each one, and must not
+// modify the store until all of them fit.
 func (r *Reply) Fits(from int, instead string) bool {
 	if r.Len()-from <= MaxReplyBytes {
 		return true
@@ -31,7 +30,7 @@ func (r *Reply) Fits(from int, instead string) bool {
 	return false
 }
 
-// MayFit is Fits before count elements are added, each of which is a string of at least so many bytes.
+// MayFit is like Fits, but checks in advance for count strings of at least shortest bytes each.
 func (r *Reply) MayFit(count int64, shortest int, instead string) bool {
 	if count <= MaxReplyBytes/int64(shortest+len("$0\r\n\r\n")) {
 		return true
@@ -40,8 +39,8 @@ func (r *Reply) MayFit(count int64, shortest int, instead string) bool {
 	return false
 }
 
-// Shortest returns, for MayFit, the least length of n elements of which count are drawn. It returns 0 unless looking at all of
-// them is much cheaper than drawing, and could make a difference.
+// Shortest returns, for MayFit, the minimum length among n elements from which count are sampled. It returns 0 unless
+// visiting all elements is much cheaper than sampling and could affect the outcome.
 func Shortest(count int64, n int, length func(i int) int) int {
 	if count <= briefElements || count/8 < int64(n) || count > MaxReplyBytes/int64(len("$0\r\n\r\n")) {
 		return 0
@@ -55,12 +54,12 @@ func Shortest(count int64, n int, length func(i int) int) int {
 
 func (r *Reply) refuseLong(from int, instead string) {
 	if r.Buf = r.Buf[:from]; from == r.start {
-		r.skipped = 0 // all of it belonged to this command
+		r.skipped = 0 // all skipped bytes belonged to this command
 	}
 	r.Error(replyTooLong + instead)
 }
 
 var replyTooLong = "ERR the reply would have more than " + strconv.Itoa(MaxReplyBytes>>20) + " MiB: "
 
-// ErrReplyTooLong is the reply in place of one that is longer than MaxReplyBytes, if the command has no better advice.
+// ErrReplyTooLong replaces a reply longer than MaxReplyBytes if the command has no more specific advice.
 var ErrReplyTooLong = replyTooLong + "read fewer keys at once, or use a pipeline"

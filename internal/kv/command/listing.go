@@ -4,8 +4,8 @@ import "bytes"
 
 var everyName = []byte("*")
 
-// NamesAsked returns the pattern of the names that a command tells or needs, which may lie in all partitions, or false if
-// it is no such command.
+// NamesAsked returns the pattern of the keys that a command enumerates, which may be in any partition. It returns false
+// if the command does not enumerate keys.
 func (s *Spec) NamesAsked(args [][]byte) (pattern []byte, ok bool) {
 	switch s.Name {
 	case "dbsize", "randomkey", "flushdb", "ringkv.flushdb":
@@ -23,8 +23,8 @@ func (s *Spec) NamesAsked(args [][]byte) (pattern []byte, ok bool) {
 	return nil, false
 }
 
-// HasNames tells whether the store has all keys of database 0 whose names match a pattern. Where keys of several
-// partitions were brought together, a pattern whose keys were not is noted: all will be done again with them.
+// HasNames reports whether the store holds all keys of database 0 that match pattern. In a gathered store, a pattern
+// whose keys have not been fetched is recorded, and the call is repeated with those keys.
 func (c *Context) HasNames(pattern []byte) bool {
 	if c.gathered == nil {
 		return c.Partitions <= 1

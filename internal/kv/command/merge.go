@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// combine puts the replies of the parts together, into c.
+// combine merges the replies of the parts into c.Out.
 func combine(c *Call, parts []Part) {
 	out := &c.Out
 	if combineErrors(c, parts) {
@@ -24,7 +24,7 @@ func combine(c *Call, parts []Part) {
 		return
 	}
 	if size > freeReply {
-		out.Buf = slices.Grow(out.Buf, size+headRoom) // the parts have paid for this copy
+		out.Buf = slices.Grow(out.Buf, size+headRoom) // this copy was charged to the parts
 	}
 	var ok bool
 	switch c.Spec.Merge {
@@ -55,11 +55,11 @@ func combine(c *Call, parts []Part) {
 	}
 }
 
-// retriable are the kinds of error on which clients send a command again.
+// retriable lists the error codes on which clients retry a command.
 var retriable = []string{NotLoaded, "READONLY", "MASTERDOWN", ClusterDown, "TRYAGAIN", "NOREPLICAS", "MOVED", "ASK"}
 
-// combineErrors gives the first error, if there is one. If other parts of a write
-// were executed, it must not be one on which clients send the whole again.
+// combineErrors writes the first error among the parts to c.Out and reports whether there was one. If other parts of a
+// write succeeded, a retriable error becomes UnknownResult, so that clients do not repeat the whole command.
 func combineErrors(c *Call, parts []Part) bool {
 	var first *Call
 	failed := 0
@@ -68,7 +68,7 @@ func combineErrors(c *Call, parts []Part) bool {
 			continue
 		}
 		failed++
-		// An unknown outcome says more than any other error.
+		// An unknown outcome takes precedence over any other error.
 		if first == nil || strings.HasPrefix(string(p.Call.Out.Buf[1:]), UnknownResult) {
 			first = p.Call
 		}
@@ -116,8 +116,7 @@ func smallest(out *Reply, parts []Part) bool {
 	return true
 }
 
-// random takes the key of one part. Each part has the number of its keys and one of
-// them, or null.
+// random picks the key of one part, weighted by key count. Each part's reply holds its key count and one key or null.
 func random(out *Reply, parts []Part) bool {
 	total := int64(0)
 	var chosen []byte
@@ -145,7 +144,7 @@ func random(out *Reply, parts []Part) bool {
 	return true
 }
 
-// byKey puts the elements of the parts' arrays in the order of the keys.
+// byKey merges the elements of the parts' arrays in key order.
 func byKey(out *Reply, parts []Part) bool {
 	n := 0
 	for _, p := range parts {
@@ -172,7 +171,7 @@ func byKey(out *Reply, parts []Part) bool {
 	return true
 }
 
-// tokens puts -1 and the tokens of the keys together; see Watched.
+// tokens merges RINGKV.WATCH replies into -1 followed by one token per key; see Watched.
 func tokens(out *Reply, parts []Part) bool {
 	n := 0
 	for _, p := range parts {
@@ -213,8 +212,8 @@ func concat(out *Reply, parts []Part) bool {
 	return true
 }
 
-// found puts together what was found under some of the keys, in the order of the call: arrays of the key
-// and what it has, or maps. Null arrays have nothing.
+// found merges the results of the keys that have any, in key order. Each part's reply is an array of key-result pairs,
+// a map, or a null array if it has no results.
 func found(c *Call, parts []Part) bool {
 	first, _, _ := c.Spec.KeyRange(c.Args)
 	var all [][]byte
@@ -264,14 +263,14 @@ func found(c *Call, parts []Part) bool {
 	return true
 }
 
-// beginsWith tells whether replies begin with the name of a key.
+// beginsWith reports whether the first encoded reply in replies is the name of key.
 func beginsWith(replies, key []byte) bool {
 	var name Reply
 	name.Key(key)
 	return bytes.HasPrefix(replies, name.Buf)
 }
 
-// ReplyHeader reads a line with a number and returns what follows it.
+// ReplyHeader parses a RESP header line of the given kind and returns its number and the remaining bytes.
 func ReplyHeader(b []byte, kind byte) (n int64, rest []byte, ok bool) {
 	if len(b) == 0 || b[0] != kind {
 		return 0, nil, false

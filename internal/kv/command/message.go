@@ -1,13 +1,13 @@
 package command
 
-// Message is one for the subscribers of a channel.
+// Message is a pub/sub message.
 type Message struct {
 	Channel, Text []byte
-	// Sharded: for SSUBSCRIBE, not for SUBSCRIBE.
+	// Sharded is set if the message is for SSUBSCRIBE rather than SUBSCRIBE subscribers.
 	Sharded bool
 }
 
-// Publish sends copies of a message when the command has been executed.
+// Publish queues a copy of m for delivery after the command has been executed.
 func (c *Context) Publish(m Message) {
 	m.Channel, m.Text = append([]byte(nil), m.Channel...), append([]byte(nil), m.Text...)
 	c.Messages, c.Published = append(c.Messages, m), true

@@ -6,24 +6,24 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
-// A batch names the writes that other nodes have forwarded, so that all replicas can tell what became of
-// one when the leader that had it is gone. The names are its first command:
+// A batch carries the request IDs of writes forwarded by other nodes, so that any replica can report the outcome of
+// such a write after its leader has failed. The IDs are the first command of the batch:
 //
-//	RINGKV.NAMES names
+//	RINGKV.NAMES ids
 //
 //	+-----------------------+----+
-//	| 2*place, +1 for RESP3 | id | ...   by rising place
+//	| 2*index, +1 for RESP3 | id | ...   in ascending index order
 //	+-----------------------+----+
 //	  uvarint                 u64
 //
-// The place is that of the write among the other commands of the batch.
+// The index is the position of the write among the other commands of the batch.
 
 var namesSpec = &Spec{
 	Name: "ringkv.names", Arity: 2, Format: formats.RequestIDs, Flags: Write | Internal, Scope: OnePartition,
 	Run: func(_ *Context, _ [][]byte, r *Reply) { r.OK() },
 }
 
-// AppendName adds the name of a write to those of a batch.
+// AppendName appends the request ID of the write at index to ids.
 func AppendName(names []byte, place int, id uint64, proto uint8) []byte {
 	n := uint64(place) << 1
 	if proto >= 3 {
@@ -32,19 +32,20 @@ func AppendName(names []byte, place int, id uint64, proto uint8) []byte {
 	return binary.LittleEndian.AppendUint64(binary.AppendUvarint(names, n), id)
 }
 
-// AppendNames adds the names to a batch that has no commands yet, which then needs their format.
+// AppendNames appends the encoded request IDs to a batch that has no commands yet. It also returns the format that the
+// batch then needs.
 func AppendNames(batch, names []byte) (_ []byte, format int) {
 	return AppendCommand(batch, [][]byte{[]byte(namesSpec.Name), names}), namesSpec.Format
 }
 
-// Names walks through the names of a batch.
+// Names iterates over the request IDs of a batch.
 type Names struct{ rest []byte }
 
-// Names takes the names out of a batch of which no command has been taken.
+// Names consumes and returns the request IDs of the batch. It must be called before Next.
 func (b *Batch) Names() Names {
 	var room [2][]byte
 	before := b.rest
-	if len(b.rest) == 0 || b.rest[0] != 2 { // their number of arguments
+	if len(b.rest) == 0 || b.rest[0] != 2 { // the argument count of RINGKV.NAMES
 		return Names{}
 	}
 	if args, _ := b.Next(room[:0]); string(args[0]) == namesSpec.Name {
@@ -54,8 +55,8 @@ func (b *Batch) Names() Names {
 	return Names{}
 }
 
-// At returns the name of the write at a place, and the protocol version of its reply. It is asked for each
-// place in turn.
+// At returns the request ID of the write at index and the protocol version of its reply. It must be called for each
+// index in order.
 func (n *Names) At(place int) (id uint64, proto uint8, ok bool) {
 	at, size := binary.Uvarint(n.rest)
 	if size <= 0 || at>>1 != uint64(place) || len(n.rest) < size+8 {

@@ -2,8 +2,7 @@ package command
 
 import "math"
 
-// ParseInt reads a 64-bit integer as Redis does: no plus sign, no blanks, no
-// leading zeros, no minus zero.
+// ParseInt parses a 64-bit integer as Redis does, rejecting a plus sign, whitespace, leading zeros and negative zero.
 func ParseInt(b []byte) (int64, bool) {
 	if len(b) == 0 || len(b) > 20 {
 		return 0, false
@@ -38,7 +37,7 @@ func ParseInt(b []byte) (int64, bool) {
 	return 0, false
 }
 
-// IntArg reads an argument, or adds the error reply.
+// IntArg parses an integer argument, or writes an error reply and returns false.
 func IntArg(b []byte, r *Reply) (int64, bool) {
 	n, ok := ParseInt(b)
 	if !ok {

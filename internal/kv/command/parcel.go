@@ -6,12 +6,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
-// What keys hold is brought together for calls that need it in one place:
+// These commands gather values on one node for calls that need them together, and write the results back:
 //
-//	RINGKV.PACK key [key ...]          a parcel; see store.Pack
-//	RINGKV.PUT parcel key [key ...]    makes the keys hold what the parcel has for them, if anything
+//	RINGKV.PACK key [key ...]          exports the values; see store.Store.Export
+//	RINGKV.PUT values key [key ...]    imports the values, and deletes the keys that are not among them
 
-// MaxGathered is how many bytes of values a call can need whose keys lie in several partitions.
+// MaxGathered limits the total size of the values that a cross-partition call can gather.
 const MaxGathered = 32 << 20
 
 var errGathered = "ERR these keys are in different partitions and their values exceed " + strconv.Itoa(MaxGathered>>20) +
@@ -20,7 +20,8 @@ var errGathered = "ERR these keys are in different partitions and their values e
 var packSpec = &Spec{
 	Name: "ringkv.pack", Arity: -2, Format: formats.Transactions, Flags: ReadOnly | Internal | Inner, Scope: Keys, KeySpecs: AllKeys(1, KeyRO), Merge: MergeConcat,
 	Run: func(c *Context, args [][]byte, r *Reply) {
-		// Expiry is judged here and now. The commands run with the time at which their transaction began, which may be earlier.
+		// Expiry is evaluated here, at the current time. The commands run with their transaction's start time, which
+		// may be earlier.
 		bytes, live := int64(0), make([][]byte, 0, len(args)-1)
 		for _, key := range args[1:] {
 			if it := c.Item(key); it.Exists() {

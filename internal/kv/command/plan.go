@@ -8,67 +8,70 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// Plan is how a call is executed whose keys lie in several partitions; see together.go. It is pure:
-// the node that leads the transaction carries the commands, and brings the replies. There are four kinds:
+// Plan describes how to execute a call whose keys span several partitions; see two_phase.go. It performs no I/O: the
+// coordinating node sends the commands and passes the replies back. There are four kinds of plan:
 //
-//   - Commands that each can be taken apart by partition, as SET and MSET in a transaction: the
-//     partitions execute them.
-//   - The same, if none writes: they are executed when all keys are locked, and that is all.
-//     What concerns all keys of partitions locks everything there.
-//   - A command that knows how to do it in two steps (Spec.Apart), as LMOVE.
-//   - All else: what the keys hold is brought together, the commands run there, and what has changed
-//     goes back.
+//   - If every command can be split by partition, like SET and MSET in a transaction, each partition
+//     executes its share.
+//   - If, in addition, no command writes, they are executed under the locks and there is no write phase.
+//     In both cases, a command on all keys of a partition locks the whole partition.
+//   - A command with Spec.Phases, like LMOVE, runs as a read phase followed by a write phase.
+//   - Otherwise the values are gathered on the coordinator, the commands run there, and the modified keys
+//     are written back.
 type Plan struct {
-	Places []*Place // by rising partition
+	Places []*Place // in ascending partition order
 	router *Router
 	call   *Call
 	now    int64
 	random uint64
 
-	look   *Spread // what is executed when all keys are locked
+	look   *Spread // commands executed under the locks
 	apart  *Steps
 	gather bool
-	act    *Spread // what changes something
-	answer *Reply  // nil: that of the commands
-	// NeedsLocks: the call concerns whole partitions, so comparing key versions (Ask, View) cannot replace locking.
+	act    *Spread // commands that modify data
+	answer *Reply  // if nil, the reply is merged from those of the commands
+	// NeedsLocks is set if the call covers whole partitions, so validating key versions (ReadVersions, ValidatedRead)
+	// cannot replace locking.
 	NeedsLocks bool
-	// CheckedLater: the participants do not refuse the steps for lack of room, because the coordinator checks Growth.
+	// CheckedLater stops the participants from rejecting steps for lack of memory, because the coordinator checks
+	// Growth instead.
 	CheckedLater bool
-	// Library, if set, gives a store the scripts that are known: they may run there.
+	// Library, if set, loads the known scripts into the gathered store so that they can run there.
 	Library func(*store.Store)
-	// Missing are keys that a script has reached and not named: nothing was done, and the call is to be planned
-	// again with them.
+	// Missing lists the undeclared keys that a script accessed. If there are any, the attempt had no effect and the
+	// call must be planned again with them.
 	Missing [][]byte
-	// Unlisted are patterns of names that a command has asked for, of which not all keys were brought together. It
-	// is as with Missing: they are to be Listed, and their keys reached.
+	// Unlisted holds the key patterns that a command enumerated but whose keys were not gathered. As with Missing, the
+	// call must be planned again, with the patterns in Listed and their keys included.
 	Unlisted [][]byte
-	// Listed are the patterns whose keys are among those reached.
+	// Listed holds the patterns whose keys are included in the plan.
 	Listed map[string]struct{}
-	// Inquiries, if set, lets scripts call commands that describe the server. Open ones are as Missing keys.
+	// Inquiries, if set, lets scripts call commands that describe the server. Pending queries, like Missing keys,
+	// require another attempt.
 	Inquiries *Inquiries
-	// Messages are what commands have published that ran where the keys were brought together.
+	// Messages holds the messages published by commands that ran on the gathered keys.
 	Messages []Message
 }
 
-// Place is a partition with some of the keys.
+// Place is a partition that holds some of a transaction's keys.
 type Place struct {
 	Partition uint32
-	keys      [][]byte // each once, the watched ones first
+	keys      [][]byte // distinct, with the watched keys first
 	seen      map[string]struct{}
 	watched   []Watched
 	grown     int64 // bytes that gathered keys have gained
 }
 
-// Steps are how a command is executed without bringing together what its keys hold.
+// Steps describes how to execute a cross-partition command without gathering its values.
 type Steps struct {
-	// Look are commands that change nothing. They see all keys at the same moment.
+	// Look lists the read-only commands of the first phase. They see a consistent snapshot of all keys.
 	Look [][][]byte
-	// Act takes their replies, and returns the commands that do the work; their reply is that of the
-	// call, unless r has one. Without commands it has.
+	// Act receives the replies to Reads and returns the commands of the write phase. Their reply becomes the call's
+	// reply unless the function writes one to r, which it must do if it returns no commands.
 	Act func(replies [][]byte, r *Reply) [][][]byte
 }
 
-// Refused are the steps of a call whose arguments make no sense.
+// Refused returns the phases of a call with invalid arguments. They only produce the given reply.
 func Refused(reply []byte) *Steps {
 	return &Steps{Act: func(_ [][]byte, r *Reply) [][][]byte {
 		r.Buf = append(r.Buf, reply...)
@@ -76,11 +79,11 @@ func Refused(reply []byte) *Steps {
 	}}
 }
 
-// Plan makes the plan for a call whose keys lie in several partitions, or returns the error reply. Now, in
-// milliseconds since the Unix epoch, and random are what its commands may need. reached are keys that a script
-// needs without naming them, as far as they are known; nil: it needs none.
+// Plan builds the plan for a cross-partition call, or returns an error reply. now, in milliseconds since the Unix
+// epoch, and random supply the commands' clock and random seed. undeclared lists the undeclared keys that a script is
+// known to need, and is nil if it needs none.
 func (r *Router) Plan(c *Call, now int64, random uint64, reached [][]byte) (p *Plan, problem string) {
-	// The client can use its call for another one before all is cleared away.
+	// Copy the call, because the client may reuse it before cleanup has finished.
 	p = &Plan{router: r, call: NewCall(c.Spec, c.Args, c.Out.Proto), now: now, random: random}
 	p.call.ChargeTo(c.Allowance())
 	watched, commands, ok := c.commands()
@@ -119,7 +122,7 @@ func (r *Router) Plan(c *Call, now int64, random uint64, reached [][]byte) (p *P
 	switch {
 	case apart && c.Spec.IsWrite():
 		if p.act = all; everything {
-			p.look = &Spread{router: r} // the last partition needs a lock, too
+			p.look = &Spread{router: r} // the primary needs a lock too
 		}
 	case apart:
 		p.look = all
@@ -140,7 +143,7 @@ func (r *Router) Plan(c *Call, now int64, random uint64, reached [][]byte) (p *P
 	return p, ""
 }
 
-// commands returns what a call consists of.
+// commands decomposes a call into its watched keys and individual commands.
 func (c *Call) commands() (watched []Watched, commands []*Call, ok bool) {
 	if !c.Spec.Naming && c.Spec != execGrowing && c.Spec != execWriting && c.Spec != execReading {
 		return nil, []*Call{NewCall(c.Spec, c.Args, c.Out.Proto)}, true
@@ -173,7 +176,7 @@ func (p *Plan) place(partition uint32) *Place {
 	return p.Places[i]
 }
 
-// addKey takes a copy: locks may have to be taken back when the client is gone.
+// addKey adds a copy of key, because locks may have to be released after the client has disconnected.
 func (p *Place) addKey(key []byte) {
 	if _, there := p.seen[string(key)]; !there {
 		p.seen[string(key)] = struct{}{}
@@ -181,7 +184,7 @@ func (p *Place) addKey(key []byte) {
 	}
 }
 
-// spread takes commands apart that can be.
+// spread splits commands by partition. It panics if one cannot be split.
 func (p *Plan) spread(commands [][][]byte) *Spread {
 	s := &Spread{router: p.router}
 	for _, args := range commands {
@@ -192,40 +195,42 @@ func (p *Plan) spread(commands [][][]byte) *Spread {
 	return s
 }
 
-// IsIncomplete tells whether nothing was done, because keys are Missing or Unlisted, or Inquiries are open.
+// IsIncomplete reports whether the attempt had no effect because of Missing keys, Unlisted patterns or pending server
+// queries.
 func (p *Plan) IsIncomplete() bool {
 	return len(p.Missing)+len(p.Unlisted) > 0 || p.Inquiries.AreOpen()
 }
 
-// RunsHere reports whether Act executes the commands itself, on copies of their keys.
+// RunsHere reports whether PlanWrites executes the commands itself, on copies of their keys.
 func (p *Plan) RunsHere() bool { return p.gather }
 
-// IsDirect tells whether the last partition needs no lock: nothing has to be known before it decides.
+// IsDirect reports whether the primary can commit without being locked first, because the plan has no read phase.
 func (p *Plan) IsDirect() bool { return p.look == nil }
 
-// Decider is the partition that decides: the last one.
+// Decider returns the participant that stores the commit record, which is the last one.
 func (p *Plan) Decider() *Place { return p.Places[len(p.Places)-1] }
 
-// Lock makes the command that locks the keys of a place.
+// Lock returns the command that locks a participant's keys.
 func (p *Plan) Lock(at *Place, l *Lock) (*Spec, [][]byte) {
 	l.Decider = p.Decider().Partition
 	return p.step(StepLock, at, l.ID, l.about(), at.watched, p.look.of(at.Partition))
 }
 
-// Ask makes the command that asks what the keys of a place are like; View takes the reply.
+// Ask returns the command that reads the versions of a participant's keys. Pass its reply to ValidatedRead.
 func (p *Plan) Ask(at *Place) (*Spec, [][]byte) {
 	return watchSpec, append([][]byte{[]byte(watchSpec.Name)}, at.keys...)
 }
 
-// View makes the command that looks at a place of a call that only reads, if no key has changed since Ask. If
-// none has anywhere, all of them were like that at the moment between the last Ask and the first View, and
-// no lock is needed. Locked takes the reply. It returns false if the one to Ask is an error.
+// View returns the command that runs a participant's share of a read-only call, provided that none of its keys has
+// changed since ReadVersions. If that holds for every participant, all keys had these values between the last
+// ReadVersions and the first ValidatedRead, so no locks are needed. Pass the command's reply to HandleLockReply. ok is
+// false if versionsReply is an error.
 func (p *Plan) View(at *Place, asked []byte) (spec *Spec, args [][]byte, ok bool) {
 	tokens, ok := Tokens(asked, len(at.keys))
 	if !ok {
 		return nil, nil, false
 	}
-	watched := slices.Clone(at.watched) // these come first among the keys, and may not have changed for longer
+	watched := slices.Clone(at.watched) // these are the first keys, and their tokens are older
 	for i := len(watched); i < len(tokens); i++ {
 		watched = append(watched, Watched{Key: at.keys[i], Token: tokens[i]})
 	}
@@ -233,7 +238,7 @@ func (p *Plan) View(at *Place, asked []byte) (spec *Spec, args [][]byte, ok bool
 	return spec, args, true
 }
 
-// Glance is View without a look at what others do: it helps to find out which keys a script needs.
+// Glance is like ValidatedRead but ignores concurrent changes. It is used to discover which keys a script needs.
 func (p *Plan) Glance(at *Place) (*Spec, [][]byte) { return p.glance(at, nil) }
 
 func (p *Plan) glance(at *Place, watched []Watched) (*Spec, [][]byte) {
@@ -244,7 +249,7 @@ func (p *Plan) glance(at *Place, watched []Watched) (*Spec, [][]byte) {
 	return viewSpec, append([][]byte{[]byte(viewSpec.Name), programOf(watched, commands)}, at.keys...)
 }
 
-// step makes a command of a transaction.
+// step returns the command for one step of the transaction at a participant.
 func (p *Plan) step(step Step, at *Place, id, about []byte, watched []Watched, s *share) (*Spec, [][]byte) {
 	spec := steps[step][0]
 	if p.call.Spec.Flags&DenyOOM != 0 && !p.CheckedLater && steps[step][1] != nil {
@@ -257,21 +262,21 @@ func (p *Plan) step(step Step, at *Place, id, about []byte, watched []Watched, s
 	return spec, append([][]byte{[]byte(spec.Name), id, about, programOf(watched, commands)}, at.keys...)
 }
 
-// Locked takes the reply to Lock. It returns false if that is none of a lock that was given.
+// Locked records the reply to a Lock command and reports whether the lock was granted.
 func (p *Plan) Locked(at *Place, reply []byte) bool {
 	return isExecuted(reply) && p.look.of(at.Partition).take(reply)
 }
 
-// isExecuted tells whether a reply is that of a program that was executed.
+// isExecuted reports whether reply is the result of an executed program.
 func isExecuted(reply []byte) bool {
 	n, _, ok := ReplyHeader(reply, '*')
 	return ok && n >= 0
 }
 
-// HasChanged tells whether a reply says that a watched key has changed, or that there is no lock any more.
+// HasChanged reports whether reply says that a watched key has changed or that the lock is no longer held.
 func HasChanged(reply []byte) bool { return string(reply) == "*-1\r\n" }
 
-// Act finds out what is to be done, when all is locked that has to be. It returns the partitions that do it.
+// Act computes the write phase once all required locks are held. It returns the participants that have writes.
 func (p *Plan) Act() []*Place {
 	switch {
 	case p.act != nil:
@@ -294,7 +299,8 @@ func (p *Plan) Act() []*Place {
 	return slices.DeleteFunc(slices.Clone(p.Places), func(at *Place) bool { return p.act.of(at.Partition) == nil })
 }
 
-// Decide makes the command that decides. It takes what the others are to do.
+// Decide returns the command that commits the transaction at the primary. It includes the commands for the other
+// participants.
 func (p *Plan) Decide(id []byte) (*Spec, [][]byte) {
 	var others []byte
 	for _, at := range p.Places[:len(p.Places)-1] {
@@ -308,36 +314,35 @@ func (p *Plan) Decide(id []byte) (*Spec, [][]byte) {
 	return p.step(StepCommit, last, id, others, nil, p.act.of(last.Partition))
 }
 
-// Finish makes the command by which a partition does its part and unlocks its keys.
+// Finish returns the command that applies a participant's writes and unlocks its keys.
 func (p *Plan) Finish(at *Place, id []byte) (*Spec, [][]byte) {
 	return p.step(StepFinish, at, id, nil, nil, p.act.of(at.Partition))
 }
 
-// Release makes the command that unlocks the keys of a place.
+// Release returns the command that unlocks a participant's keys without writing.
 func (p *Plan) Release(at *Place, id []byte) (*Spec, [][]byte) {
 	return p.step(StepFinish, at, id, nil, nil, nil)
 }
 
-// Settle makes the command that ends the time in which a transaction can be decided.
+// Settle returns the command that asks the primary for a transaction's outcome, aborting it if it has not committed.
 func Settle(id []byte) (*Spec, [][]byte) { return settleSpec, [][]byte{[]byte(settleSpec.Name), id} }
 
-// Forget makes the command that takes notes of transactions away; see DropWord.
+// Forget returns the command that deletes or compacts commit records. mode is DropRecord or KeepStatus.
 func Forget(how []byte, ids [][]byte) (*Spec, [][]byte) {
 	return forgetSpec, append([][]byte{[]byte(forgetSpec.Name), how}, ids...)
 }
 
-// Release makes the command that unlocks keys of a transaction that was given up.
+// Release returns the command that unlocks the keys of an aborted transaction.
 func Release(id []byte, keys [][]byte) (*Spec, [][]byte) {
 	return steps[StepFinish][0], append([][]byte{[]byte(steps[StepFinish][0].Name), id, nil, programOf(nil, nil)}, keys...)
 }
 
-// Done takes the reply of a partition that has done its part, and tells whether it is one.
+// Done records a participant's reply to its writes and reports whether they were executed.
 func (p *Plan) Done(at *Place, reply []byte) bool {
 	return isExecuted(reply) && p.act.of(at.Partition).take(reply)
 }
 
-// IsMissed tells whether the client has to be told what a partition replies. It has not if that follows
-// from the fact that it has done its part.
+// IsMissed reports whether the client's reply depends on this participant's reply, rather than only on its success.
 func (p *Plan) IsMissed(at *Place) bool {
 	s := p.act.of(at.Partition)
 	return p.answer == nil && s != nil && slices.ContainsFunc(s.calls, func(c *Call) bool { return c.Spec.Merge != MergeOK })

@@ -6,8 +6,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// Growth returns about how many bytes the part of a place adds beyond what the client has sent. It is called after Act,
-// with the place's store locked for reading. A store that lacks the keys gives an estimate for new keys.
+// Growth estimates how many bytes a participant's writes add beyond what the client sent. It must be called after
+// PlanWrites, with the participant's store locked for reading. If st lacks the keys, the estimate assumes that they are
+// new.
 func (p *Plan) Growth(at *Place, st *store.Store) (sum int64) {
 	s := p.act.of(at.Partition)
 	switch {
@@ -16,7 +17,7 @@ func (p *Plan) Growth(at *Place, st *store.Store) (sum int64) {
 	case p.gather:
 		return max(0, at.grown)
 	}
-	moved := int64(0) // includes values that come from other places
+	moved := int64(0) // includes values from other participants
 	for _, c := range s.calls {
 		sum += c.Growth(st)
 		if c.Spec.Flags&DenyOOM != 0 {
@@ -26,7 +27,7 @@ func (p *Plan) Growth(at *Place, st *store.Store) (sum int64) {
 	return sum + max(0, moved-int64(CommandSize(p.call.Args)))
 }
 
-// measure adds the size of each place's gathered keys to its growth, or subtracts it if sign is -1.
+// measure adds the size of each participant's gathered keys to its growth, or subtracts it if sign is -1.
 func (p *Plan) measure(gathered *store.Store, sign int64) {
 	for _, at := range p.Places {
 		for _, key := range at.keys {
@@ -37,8 +38,8 @@ func (p *Plan) measure(gathered *store.Store, sign int64) {
 	}
 }
 
-// LacksMemory reports whether a reply that Act needs was left out because it exceeds a node's memory budget. It is called when
-// all places are locked.
+// LacksMemory reports whether a reply that PlanWrites needs was omitted because it exceeds a node's memory budget. It
+// is called once all participants are locked.
 func (p *Plan) LacksMemory() bool {
 	if p.look == nil {
 		return false

@@ -2,10 +2,10 @@ package command
 
 import "strconv"
 
-// PopFromFirst returns the steps of a command that pops elements from the first of its keys that has any, such as LMPOP.
+// PopFromFirst returns the phases of a command that pops elements from its first non-empty key, such as LMPOP.
 //
-// peek returns the read for the elements that would be popped from a key. reply adds those elements to the client's reply, and
-// returns their number. pop is the name of the command that removes them, given the key and that number.
+// peek returns the read for the elements that would be popped from a key. reply adds those elements to the client's
+// reply and returns their number. pop is the name of the command that removes them, given the key and that number.
 func PopFromFirst(keys [][]byte, peek func(key []byte) [][]byte, pop string, reply func(elements [][]byte, r *Reply) int) *Steps {
 	steps := &Steps{Act: func(replies [][]byte, r *Reply) [][][]byte {
 		for i, peeked := range replies {

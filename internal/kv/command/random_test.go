@@ -8,8 +8,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// TestRandomNumbersOfWritesAreFair takes the first number of each of many batches, as a queue of
-// single SPOPs does. The bound on the sum of squares holds for 99.99 % of all fair draws.
+// TestRandomNumbersOfWritesAreFair draws the first number of many batches, as a series of single SPOPs does. The
+// chi-squared bound holds for 99.99% of uniform samples.
 func TestRandomNumbersOfWritesAreFair(t *testing.T) {
 	const n, batches, highest = 20, 20_000, 53
 	var one, other command.Context

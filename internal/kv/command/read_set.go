@@ -21,14 +21,14 @@ type ReadSet struct {
 	bytes int
 }
 
-// ReadSetWitness is a Witness that may want a ReadSet filled.
+// ReadSetWitness is an Observer that may request a ReadSet.
 type ReadSetWitness interface {
 	Witness
 	// ReadSet returns the set to fill, or nil.
 	ReadSet() *ReadSet
 }
 
-// ReadSet returns the set that the call's witness wants filled, or nil.
+// ReadSet returns the set requested by the call's observer, or nil.
 func (c *Call) ReadSet() *ReadSet {
 	if w, ok := c.Witness.(ReadSetWitness); ok {
 		return w.ReadSet()
@@ -45,7 +45,7 @@ func (s *Spec) RunsUndeclaredScript(args [][]byte) (runs bool) {
 	return runs
 }
 
-// Gathers reports whether the commands run on the node that leads the transaction, on copies of keys that are known beforehand.
+// Gathers reports whether the commands run on the coordinating node, on copies of keys that are known in advance.
 func (p *Plan) Gathers() bool { return p.gather }
 
 // CollectReads empties a set, and makes scripts add the keys that they read to it. nil ends the collection.

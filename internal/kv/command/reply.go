@@ -6,10 +6,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Reply encodes replies for one client, in protocol version 2 or 3 of Redis. The
-// zero value is an empty reply in version 2.
+// Reply encodes replies for one client in RESP2 or RESP3. The zero value is an empty RESP2 reply.
 type Reply struct {
-	// Buf is what has been encoded. It may be taken, cut or replaced.
+	// Buf holds the encoded replies. Callers may take, truncate or replace it.
 	Buf []byte
 	// Proto is the protocol version; anything below 3 means 2.
 	Proto uint8
@@ -19,7 +18,7 @@ type Reply struct {
 // Reset empties the reply and keeps its buffer and version.
 func (r *Reply) Reset() { r.Buf, r.skipped, r.dropped = r.Buf[:0], 0, 0 }
 
-// IsError tells whether the reply begins with an error.
+// IsError reports whether the reply begins with an error.
 func (r *Reply) IsError() bool { return len(r.Buf) > 0 && r.Buf[0] == '-' }
 
 func (r *Reply) head(kind byte, n int) {
@@ -61,7 +60,7 @@ func (r *Reply) Bool(b bool) {
 	}
 }
 
-// Bulk adds a string of any bytes, which is copied.
+// Bulk adds a copy of b as a bulk string.
 func (r *Reply) Bulk(b []byte) {
 	if !r.hasRoom(int64(len(b)), len(b)+2) {
 		return
@@ -71,13 +70,13 @@ func (r *Reply) Bulk(b []byte) {
 	r.crlf()
 }
 
-// Key adds the name that a stored key has in its database.
+// Key adds the database-local name of a stored key.
 func (r *Reply) Key(stored []byte) {
 	_, name := ring.Named(stored)
 	r.Bulk(name)
 }
 
-// BulkOf adds a string that is made of parts.
+// BulkOf adds the concatenation of parts as one bulk string.
 func (r *Reply) BulkOf(parts ...[]byte) {
 	n := 0
 	for _, p := range parts {
@@ -103,7 +102,7 @@ func (r *Reply) BulkString(s string) {
 	r.crlf()
 }
 
-// Verbatim adds a text; in version 2 it is a bulk string.
+// Verbatim adds a verbatim string; in version 2 it is a bulk string.
 func (r *Reply) Verbatim(s string) {
 	if r.Proto < 3 {
 		r.BulkString(s)
@@ -131,7 +130,7 @@ func (r *Reply) Double(f float64) {
 	r.crlf()
 }
 
-// Null adds the absence of a value.
+// Null adds a null value.
 func (r *Reply) Null() {
 	if r.Proto >= 3 {
 		r.Buf = append(r.Buf, "_\r\n"...)
@@ -140,7 +139,7 @@ func (r *Reply) Null() {
 	r.Buf = append(r.Buf, "$-1\r\n"...)
 }
 
-// NullArray adds the absence of an array.
+// NullArray adds a null array.
 func (r *Reply) NullArray() {
 	if r.Proto >= 3 {
 		r.Buf = append(r.Buf, "_\r\n"...)
@@ -149,7 +148,7 @@ func (r *Reply) NullArray() {
 	r.Buf = append(r.Buf, "*-1\r\n"...)
 }
 
-// Simple adds a status, which has no line breaks.
+// Simple adds a simple string, which must not contain line breaks.
 func (r *Reply) Simple(s string) {
 	r.Buf = append(r.Buf, '+')
 	r.Buf = append(r.Buf, s...)
@@ -159,8 +158,8 @@ func (r *Reply) Simple(s string) {
 // OK adds the status OK.
 func (r *Reply) OK() { r.Buf = append(r.Buf, "+OK\r\n"...) }
 
-// Error adds an error, whose first word is its kind. Line breaks at the end are
-// cut and others become blanks.
+// Error adds an error whose first word is its code. Trailing line breaks are trimmed, and others are replaced by
+// spaces.
 func (r *Reply) Error(s string) {
 	for len(s) > 0 && (s[len(s)-1] == '\r' || s[len(s)-1] == '\n') {
 		s = s[:len(s)-1]

@@ -7,32 +7,32 @@ const (
 	doublingReply = 8 << 20
 	// longestReply is MaxReplyBytes with room for the header of a string of that length.
 	longestReply = MaxReplyBytes + 64
-	// longestWriteReply is the size of a transaction's reply from which even long replies to writes are dropped.
+	// longestWriteReply is the size of a transaction's reply above which even long replies to writes are dropped.
 	longestWriteReply = 256 << 20
-	// unreadReply is how much of the replies to reads a replica builds that has no client for them. The next leader may
-	// have to repeat a short reply.
+	// unreadReply limits the replies to reads that a replica builds when no client is waiting for them. Short replies
+	// are kept because the next leader may have to resend them.
 	unreadReply = 1 << 20
 )
 
-// growth is how the buffer of a reply may grow.
+// growth determines how the buffer of a reply may grow.
 type growth uint8
 
 const (
-	always   growth = iota // a write's reply: nothing is left out
-	ifGiven                // a read's reply: as far as the allowance goes
-	measured               // the same, and a long one is measured and then built by a second run
-	granted                // that second run
+	always   growth = iota // a write's reply, which is never omitted
+	ifGiven                // a read's reply, limited by the allowance
+	measured               // likewise, but a long reply is measured, then built by a second run
+	granted                // the second run
 )
 
-// metering is what a Reply knows about its memory.
+// metering is the memory accounting state of a Reply.
 type metering struct {
 	allowance *Allowance // nil: the memory is not charged
 	charged   int64      // for the current buffer
 	working   int64      // see ReserveWork
 	skipped   int        // bytes of the current read that were counted instead of stored
 	start     int        // where the reply of the current read begins
-	dropped   int        // bytes of earlier reads that errors have replaced
-	most      int        // the longest reply, if it is not MaxReplyBytes
+	dropped   int        // bytes of earlier reads that were replaced by errors
+	most      int        // if nonzero, overrides MaxReplyBytes
 	growth    growth
 	overdraws bool // see Lock.Overdraws
 }
@@ -45,13 +45,13 @@ func (r *Reply) Unread() {
 	}
 }
 
-// IsComplete tells whether no part of the reply was replaced by an error because of its size.
+// IsComplete reports whether no part of the reply was replaced by an error because of its size.
 func (r *Reply) IsComplete() bool { return r.dropped == 0 }
 
-// Len returns the length of the reply, including what was only measured.
+// Len returns the length of the reply, including bytes that were measured but not stored.
 func (r *Reply) Len() int { return len(r.Buf) + r.skipped }
 
-// Take makes an encoded reply the whole reply. It may keep the slice, which the caller must not change.
+// Take replaces the contents of r with an encoded reply. It may retain the slice, which the caller must not modify.
 func (r *Reply) Take(reply []byte) {
 	if len(reply) > smallReply {
 		r.Buf = reply[:len(reply):len(reply)]
@@ -67,12 +67,13 @@ func (r *Reply) Raw(b []byte) {
 	}
 }
 
-// Nested returns an empty reply for elements whose number is not known yet. It is held to the same limits. Join ends it.
+// Nested returns an empty reply, subject to the same limits as r, for elements whose count is not known yet. Pass it to
+// Join when done.
 func (r *Reply) Nested(buf []byte) Reply {
 	return Reply{Buf: buf, Proto: r.Proto, metering: metering{allowance: r.allowance, growth: r.growth, most: r.most}}
 }
 
-// Join adds what a nested reply has.
+// Join appends the contents of a nested reply and releases its memory.
 func (r *Reply) Join(nested *Reply) {
 	if nested.skipped > 0 {
 		r.skipped += nested.Len()
@@ -82,10 +83,10 @@ func (r *Reply) Join(nested *Reply) {
 	nested.uncharge()
 }
 
-// headRoom is enough for the line that begins a value, and the line break that ends it.
+// headRoom is enough space for a value's header line and trailing line break.
 const headRoom = 25
 
-// hasRoom tells whether a header with the number n, and so many bytes after it, are to be stored.
+// hasRoom reports whether a header with the number n, followed by the given number of bytes, should be stored.
 func (r *Reply) hasRoom(n int64, bytes int) bool {
 	return bytes+headRoom <= cap(r.Buf)-len(r.Buf) || r.growFor(n, bytes)
 }
@@ -99,7 +100,7 @@ func (r *Reply) growFor(n int64, bytes int) bool {
 	return bytes <= cap(r.Buf)-len(r.Buf) || r.grow(bytes)
 }
 
-// grow tells whether n bytes that do not fit into the buffer are to be stored. If not, it counts them.
+// grow reports whether n bytes that do not fit in the buffer should be stored. If not, it counts them as skipped.
 func (r *Reply) grow(n int) bool {
 	need := len(r.Buf) + n
 	switch {
@@ -120,8 +121,8 @@ func (r *Reply) grow(n int) bool {
 	return false
 }
 
-// skipsUnread counts a string of about n bytes as left out if no client waits for the reply and the string is far too long to
-// be kept. The caller then need not build it.
+// skipsUnread reports whether a string of about n bytes can be skipped because no client waits for the reply and the
+// string is far too long to keep. If so, it counts the bytes as skipped, and the caller need not build the string.
 func (r *Reply) skipsUnread(n int64) bool {
 	if r.growth != ifGiven || r.most != unreadReply || n < 4*unreadReply {
 		return false
@@ -130,8 +131,8 @@ func (r *Reply) skipsUnread(n int64) bool {
 	return true
 }
 
-// nextSize returns the size of a buffer for at least so many bytes. It is a little more than twice the current one, so that values
-// of equal size leave room for the short replies and errors that follow them.
+// nextSize returns the size of a new buffer for at least need bytes. It is slightly more than twice the current size,
+// so that values of equal size leave room for the short replies and errors that follow them.
 func (r *Reply) nextSize(need int) int {
 	size := max(need+headRoom, 2*cap(r.Buf)+cap(r.Buf)/16)
 	if r.growth != always {
@@ -147,8 +148,8 @@ func (r *Reply) longest() int {
 	return longestReply
 }
 
-// doubling returns up to which size the buffer of a read grows without a second run. What was reserved for a deferred call
-// is only enough for the exact size, and on a small node the outgrown buffers must not take the place of the final one.
+// doubling returns the size up to which a read's buffer grows without a second run. The reservation for a deferred call
+// covers only the exact size, and on a small node the discarded buffers must not crowd out the final one.
 func (r *Reply) doubling() int {
 	account := r.allowance.account
 	if account.prepaid {
@@ -157,7 +158,7 @@ func (r *Reply) doubling() int {
 	return int(min(account.Budget().Capacity()/256, doublingReply))
 }
 
-// resize moves the reply into a buffer of that size, if the allowance has room for it.
+// resize moves the reply into a buffer of the given size, and reports whether the allowance had room for it.
 func (r *Reply) resize(size int, force bool) bool {
 	cost := int64(size) * int64(r.allowance.copies)
 	if !r.allowance.take(cost, force) {
@@ -179,7 +180,7 @@ func (r *Reply) uncharge() {
 	}
 }
 
-// runRead runs a call that only reads, within the limit of a reply and within its allowance.
+// runRead runs a read-only call within the reply size limit and the call's allowance.
 func (c *Call) runRead(ctx *Context) {
 	r := &c.Out
 	r.growth, r.start = measured, 0
@@ -190,7 +191,7 @@ func (c *Call) runRead(ctx *Context) {
 	r.growth = always
 }
 
-// finishRead follows the first run of a read with a long reply.
+// finishRead handles a long reply after the first run of a read, running the read again if necessary.
 func (c *Call) finishRead(ctx *Context) {
 	r, a := &c.Out, c.Out.allowance
 	size := r.Len()
@@ -214,7 +215,7 @@ func (c *Call) finishRead(ctx *Context) {
 			}
 			r.Error(ErrReplyTooLong)
 			return
-		case a == nil: // its size is random, and was over the limit for a moment
+		case a == nil: // the reply's size is random and exceeded the limit only temporarily
 		case !r.resize(size, false):
 			c.Defer(ctx.Partition, int64(size))
 			return
@@ -230,7 +231,8 @@ func (c *Call) finishRead(ctx *Context) {
 	}
 }
 
-// isDispensable tells whether the reply to a command can be had again, so that nothing is lost if an error replaces it.
+// isDispensable reports whether the command's reply can be obtained again, so that replacing it with an error loses
+// nothing.
 func (s *Spec) isDispensable() bool {
 	return !s.IsWrite() || s.Name == "getex" || s.IsLoggedRead()
 }
@@ -269,7 +271,8 @@ func (c *Context) ExecuteWithin(spec *Spec, args [][]byte, r *Reply) {
 	}
 }
 
-// ExecuteCapped is Execute for a read whose reply may have so many bytes. If it is longer, it adds nothing and returns false.
+// ExecuteCapped is like Execute for a read whose reply may have at most limit bytes. If the reply is longer, it adds
+// nothing and returns false.
 func (c *Context) ExecuteCapped(spec *Spec, args [][]byte, r *Reply, most int) bool {
 	before, from := r.metering, len(r.Buf)
 	r.growth, r.start, r.most = ifGiven, from, most
@@ -281,7 +284,7 @@ func (c *Context) ExecuteCapped(spec *Spec, args [][]byte, r *Reply, most int) b
 	return fits
 }
 
-// drop replaces what was added since the reply had so many bytes by an error.
+// drop replaces the part of the reply after offset from with an error.
 func (r *Reply) drop(from int, message string) {
 	r.dropped += r.Len() - from
 	r.Buf, r.skipped = r.Buf[:from], 0

@@ -47,7 +47,7 @@ func TestCountsThatCannotFitAreRefusedAtOnce(t *testing.T) {
 	}
 }
 
-// A deferred read reports the size of its reply, and has that reply when it is repeated with the memory that it asked for.
+// A deferred read reports the size of its reply, and succeeds when it is retried with the memory that it asked for.
 func TestADeferredReadIsMeasuredExactly(t *testing.T) {
 	long := strings.Repeat("x", 40_000)
 	var lines []string
@@ -96,7 +96,7 @@ func TestAReplyThatFitsAnIdleBudgetIsNotDeferred(t *testing.T) {
 	require.Greater(t, len(c.Out.Buf), 30<<20)
 }
 
-// Replicas leave out different parts of a long reply, which must not show in the Decision that they store.
+// Replicas omit different parts of a long reply, which must not affect the CommitRecord that they store.
 func TestADecisionKeepsNoReplyWithGaps(t *testing.T) {
 	var tx command.Transaction
 	get := callOfLine("GET big", 2)

@@ -2,8 +2,7 @@ package command
 
 import "strconv"
 
-// Elements returns the encoded elements of an array, which alias b. It returns false
-// if b is no array or holds more than one.
+// Elements returns the encoded elements of an array, which alias b. It returns false unless b is exactly one array.
 func Elements(b []byte) ([][]byte, bool) {
 	n, rest, ok := ReplyHeader(b, '*')
 	if !ok || n < 0 || n > int64(len(rest)) {
@@ -20,7 +19,7 @@ func Elements(b []byte) ([][]byte, bool) {
 	return elements, len(rest) == 0
 }
 
-// Integers returns the elements of an array of integers, or false if b is none.
+// Integers decodes an array of integers. It returns false if b is anything else.
 func Integers(b []byte) ([]int64, bool) {
 	elements, ok := Elements(b)
 	if !ok {
@@ -35,7 +34,7 @@ func Integers(b []byte) ([]int64, bool) {
 	return out, true
 }
 
-// Text returns the string that a reply is, or false if it is null or something else.
+// Text decodes a bulk string. It returns false if reply is null or of another type.
 func Text(reply []byte) ([]byte, bool) {
 	n, rest, ok := ReplyHeader(reply, '$')
 	if !ok || n < 0 || n+2 != int64(len(rest)) {
@@ -95,7 +94,7 @@ func lineEnd(b []byte) int {
 	return -1
 }
 
-// BulkText returns the text of an encoded string, which Elements has checked.
+// BulkText returns the contents of a bulk string that has been validated by Elements.
 func BulkText(b []byte) []byte {
 	line := lineEnd(b)
 	return b[line : len(b)-2]

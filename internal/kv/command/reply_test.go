@@ -7,8 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// BenchmarkReply encodes replies into a buffer that is used again, as a connection's
-// is: nothing is allocated.
+// BenchmarkReply encodes replies into a reused buffer, as a connection does. It should not allocate.
 func BenchmarkReply(b *testing.B) {
 	value := make([]byte, 256)
 	for name, encode := range map[string]func(*command.Reply){

@@ -9,23 +9,23 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Router says where calls belong. It is pure: it looks at the arguments only.
+// Router maps calls to partitions, based only on their arguments.
 type Router struct {
-	// Partitions is their number.
+	// Partitions is the number of partitions.
 	Partitions uint32
-	// Databases says which databases are whole.
+	// Databases specifies which databases are single-partition.
 	Databases ring.Layout
-	// Spreads: calls may be about keys of several partitions together; see together.go. Without it they
-	// get CROSSSLOT, as those of cluster clients always do.
+	// Spreads enables cross-partition transactions; see two_phase.go. Without it, calls that need one fail with
+	// CROSSSLOT, as they always do for cluster clients.
 	Spreads bool
 	// Slot returns a key's slot, and Partition the partition of a slot.
 	Slot      func(key []byte) uint16
 	Partition func(slot uint16) uint32
-	// Division is which partition has which slots; nil: none was ever split.
+	// Division maps partitions to slot ranges. It is nil if no partition has ever split.
 	Division *ring.Division
 }
 
-// splitsOf returns how often a partition was split.
+// splitsOf returns the split count of a partition.
 func (r *Router) splitsOf(partition uint32) int {
 	if r.Division == nil {
 		return 0
@@ -33,12 +33,12 @@ func (r *Router) splitsOf(partition uint32) int {
 	return r.Division.Times[partition]
 }
 
-// exists tells whether a partition has slots.
+// exists reports whether a partition owns any slots.
 func (r *Router) exists(partition uint32) bool {
 	return r.Division == nil || r.Division.Exists(partition)
 }
 
-// everything returns the name of all that a partition has.
+// everything returns the pseudo-key that locks a whole partition.
 func (r *Router) everything(partition uint32) []byte {
 	first := int(partition) * (ring.Slots / int(r.Partitions))
 	if r.Division != nil {
@@ -47,7 +47,7 @@ func (r *Router) everything(partition uint32) []byte {
 	return ring.Everything(uint16(first), r.splitsOf(partition))
 }
 
-// Stamp has the calls of parts say what the router knows of their partitions.
+// Stamp sets Call.Splits in each part to the split count that the router knows for its partition.
 func (r *Router) Stamp(parts []Part) {
 	if r.Division == nil {
 		return
@@ -59,22 +59,20 @@ func (r *Router) Stamp(parts []Part) {
 	}
 }
 
-// Several takes the place of the partition in a part that is a call for a Plan.
+// Several is the Part.Partition of a call that must be executed through a Plan.
 const Several = math.MaxUint32
 
-// Part is a call for one partition. The calls of a split have the same deadline
-// and version as the whole.
+// Part is the share of a call for one partition. It has the deadline and protocol version of the original call.
 type Part struct {
 	Partition uint32
 	Call      *Call
-	// keys are the numbers of the part's keys among those of the whole call.
+	// keys holds the indexes of the part's keys among the keys of the original call.
 	keys []int
 }
 
-// Route appends the calls that make up c, which is not of Connection scope, to
-// dst[:0]. When all of it concerns one partition the only part is c itself, and
-// nothing is allocated. When the arguments do not allow an answer, c fails and
-// there are no parts.
+// Route appends the parts of c, which must not have Connection scope, to dst[:0]. If c involves a single partition, the
+// only part is c itself and Route does not allocate. If the arguments cannot be routed, Route fails c and returns no
+// parts.
 func (r *Router) Route(dst []Part, c *Call) []Part {
 	dst = r.route(dst[:0], c)
 	r.Stamp(dst)
@@ -95,8 +93,8 @@ func (r *Router) route(dst []Part, c *Call) []Part {
 		return r.routeSlots(dst, c)
 	case Keys:
 		if _, last, step := c.Spec.KeyRange(c.Args); last+step > len(c.Args) {
-			// The last key lacks its value. A part must not get what the whole
-			// would be refused for.
+			// The last key has no value. Reject the call here, so that no partition executes part of an invalid
+			// command.
 			c.Fail(ArityError(c.Spec.FullName))
 			return dst
 		}
@@ -148,7 +146,7 @@ func (r *Router) route(dst []Part, c *Call) []Part {
 	return dst
 }
 
-// crossSlot is the answer to a client whose keys must lie in one slot.
+// crossSlot returns the CROSSSLOT error appropriate for the call's client.
 func crossSlot(c *Call) string {
 	if c.Cluster {
 		return ErrCrossSlot
@@ -156,7 +154,7 @@ func crossSlot(c *Call) string {
 	return ErrCrossSlotPlain
 }
 
-// routeSlots is Route for a call whose keys belong together and lie in several slots.
+// routeSlots routes a call whose keys are interdependent and in different slots.
 func (r *Router) routeSlots(dst []Part, c *Call) []Part {
 	partition, one := r.onePartition(c.Spec, c.Args)
 	switch {
@@ -188,8 +186,8 @@ func (r *Router) onePartition(spec *Spec, args [][]byte) (partition uint32, ok b
 	return partition, !different
 }
 
-// RouteTo is Route for a call of Partitions scope that concerns only some of them.
-// It completes a call that concerns none.
+// RouteTo is like Route for a call of Partitions scope that is restricted to the given partitions. If there are none,
+// it completes the call.
 func (r *Router) RouteTo(dst []Part, c *Call, partitions []uint32) []Part {
 	dst = dst[:0]
 	for _, p := range partitions {
@@ -240,8 +238,8 @@ func (r *Router) commonPartition(c *Call) (p uint32, ok bool) {
 	return p, true
 }
 
-// splitKeys makes one call per partition, in the order in which they are named. What
-// stands before the keys and after them goes to each.
+// splitKeys creates one call per partition, in order of first appearance. The arguments before and after the keys are
+// passed to every part.
 func (r *Router) splitKeys(dst []Part, c *Call) []Part {
 	first, last, step := c.Spec.KeyRange(c.Args)
 	place := map[uint32]int{}
@@ -273,7 +271,7 @@ func (r *Router) splitKeys(dst []Part, c *Call) []Part {
 	return dst
 }
 
-// NewPart makes a call for a part of c.
+// NewPart returns a call for a part of c.
 func (c *Call) NewPart(args [][]byte) *Call {
 	p := NewCall(c.Spec, args, c.Out.Proto)
 	p.ReadAny, p.Deadline, p.Witness, p.Ordered = c.ReadAny, c.Deadline, c.Witness, c.Ordered
@@ -281,15 +279,14 @@ func (c *Call) NewPart(args [][]byte) *Call {
 	return p
 }
 
-// Gather arranges that c is completed when all its parts are, with their combined
-// reply. It does nothing when the only part is c itself. It must be called before
-// any part is on its way.
+// Gather arranges for c to complete with the merged reply once all its parts have completed. It does nothing if the
+// only part is c itself. It must be called before any part is submitted.
 func Gather(c *Call, parts []Part) {
 	if len(parts) == 0 || parts[0].Call == c {
 		return
 	}
 	c.Allowance().WillCopy()
-	own := append([]Part(nil), parts...) // the caller uses its slice again
+	own := append([]Part(nil), parts...) // the caller reuses its slice
 	left := new(atomic.Int32)
 	left.Store(int32(len(own)))
 	for _, p := range own {
@@ -302,8 +299,7 @@ func Gather(c *Call, parts []Part) {
 	}
 }
 
-// SlotArg returns the slot that an argument names, or false after adding the error
-// that Redis gives.
+// SlotArg parses a slot number. On failure it writes the same error as Redis and returns false.
 func SlotArg(arg []byte, r *Reply) (uint16, bool) {
 	slot, err := strconv.ParseInt(string(arg), 10, 64)
 	if err != nil {
@@ -317,7 +313,7 @@ func SlotArg(arg []byte, r *Reply) (uint16, bool) {
 	return uint16(slot), true
 }
 
-// standing returns the partition that answers for one that a scan has come to, which may not be there yet.
+// standing returns the partition that serves a scan positioned at the given partition, which may not exist yet.
 func (r *Router) standing(partition uint32) uint32 {
 	if r.Division == nil {
 		return partition

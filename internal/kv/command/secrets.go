@@ -2,20 +2,19 @@ package command
 
 import "slices"
 
-// hidden stands for what must not be shown, in the words of Redis.
+// hidden is the placeholder for a secret, as in Redis.
 var hidden = []byte("(redacted)")
 
 // secretSettings are the parameters of CONFIG SET whose values are secrets.
 var secretSettings = []string{"REQUIREPASS", "MASTERAUTH", "MASTERUSER", "TLS-KEY-FILE-PASS", "TLS-CLIENT-KEY-FILE-PASS"}
 
-// Redacted returns the arguments of a command, the name included, as they may be kept and
-// shown: passwords, and the names of users beside them, are hidden where Redis hides them,
-// and also where a mistake has put a part of a password into the next argument. Whatever keeps
-// arguments, or quotes them to others than their sender, takes them from here. Without secrets
-// it returns args itself.
+// Redacted returns args, including the command name, in a form that is safe to store and display. It hides passwords
+// and the accompanying user names where Redis does, and also where a mistake may have put part of a password in the
+// next argument. Any code that stores arguments or shows them to anyone but their sender must use it. If there are no
+// secrets, it returns args itself.
 func Redacted(args [][]byte) [][]byte {
 	out := args
-	hide := func(from, to int) { // args[from:to], as far as they are there
+	hide := func(from, to int) { // redacts args[from:to], clamped to len(args)
 		for i := from; i < min(to, len(args)); i++ {
 			if &out[0] == &args[0] {
 				out = slices.Clone(args)
@@ -36,11 +35,11 @@ func Redacted(args [][]byte) [][]byte {
 			switch secret := slices.ContainsFunc(secretSettings, func(name string) bool { return Is(args[i], name) }); {
 			case secret && len(args)%2 == 0:
 				hide(i+1, i+2)
-			case secret: // a value has a blank in it
+			case secret: // a value contains a space
 				hide(i+1, len(args))
 			}
 		}
-	case Is(args[0], "RINGKV.USERS.SET"): // the document in the log has hashes of passwords
+	case Is(args[0], "RINGKV.USERS.SET"): // the user list in the log contains password hashes
 		hide(4, len(args))
 	case Is(args[0], "MIGRATE"):
 		for i := 6; i < len(args); i++ { // after host, port, key, database and timeout

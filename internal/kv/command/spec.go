@@ -7,166 +7,161 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// Spec is what is known about a command. Specs are made once, for one Table, and
-// never change.
+// Spec describes a command. Each Spec belongs to one Table and is immutable once the table is built.
 type Spec struct {
-	// Name is in lower case; that of a subcommand is its own part only.
+	// Name is the lower-case command name. For a subcommand, it excludes the parent's name.
 	Name string
-	// FullName is how Redis names it in messages: "get", "client|setname".
+	// FullName is the name that Redis uses in messages, such as "get" or "client|setname".
 	FullName string
-	// ID numbers the specs from 0, for tables by command. It may differ
-	// between versions of the program, so it must not be stored.
+	// ID is a dense index, starting at 0, for per-command tables. It may differ between versions and must not be
+	// persisted.
 	ID int
-	// Arity is the number of arguments, the name included; negative: at least.
+	// Arity is the number of arguments, including the name. A negative value -n means at least n.
 	Arity int
-	// Format is that of the batches which may have the command, and says since when builds
-	// know it; 0 stands for 1. See NeededFormat.
+	// Format is the first batch format that may contain the command, and thus determines which versions support it.
+	// Zero means 1. See NeededFormat.
 	Format int
-	// LaterFormat, if set, returns the Format of a call with options that came later than the
-	// command; 0: it has none. Builds that do not know an option answer an error, where others
-	// execute it.
+	// LaterFormat, if set, returns the format needed by options that were added after the command, or 0 if the call
+	// uses none. Without it, older versions would reject a call that newer ones execute.
 	LaterFormat func(args [][]byte) int
 	Flags       Flags
 	Scope       Scope
-	// Category is what the command's group does not say; 0: nothing.
+	// Category, if nonzero, overrides the ACL category implied by the command's group.
 	Category Category
-	// KeySpecs say which arguments are keys.
+	// KeySpecs describes which arguments are keys.
 	KeySpecs []KeySpec
-	// Channels say which arguments are names of channels.
+	// Channels describes which arguments are channel names.
 	Channels Channels
-	// FirstKey, LastKey and KeyStep follow from KeySpecs: the keys as one range.
-	// FirstKey 0: there is none. A negative LastKey counts from the end, -1 being
-	// the last argument.
+	// FirstKey, LastKey and KeyStep describe the keys as a single range and are derived from KeySpecs. FirstKey is 0 if
+	// there is no such range. A negative LastKey counts from the end, -1 being the last argument.
 	FirstKey, LastKey, KeyStep int
-	// Together, if set, tells for Scope Keys whether the keys of a call depend on
-	// each other, so that it is as if the scope were Key.
+	// Together, if set, reports whether the keys of a call with Scope Keys depend on each other, in which case the call
+	// is routed as if its scope were Key.
 	Together func(args [][]byte) bool
-	// Merge says how replies of several partitions become one.
+	// Merge specifies how the replies of several partitions are merged.
 	Merge Merge
 	// Run executes the command on one partition; nil for Connection scope. The arity has been
 	// checked.
 	Run func(c *Context, args [][]byte, r *Reply)
-	// Length, if set, returns the key and the length of the value that a write
-	// makes which may be longer than its arguments. The store's lock is held.
+	// Length, if set, returns the key and the resulting value length of a write whose value may be longer than its
+	// arguments. It is called with the store's lock held.
 	Length func(st *store.Store, args [][]byte) (key []byte, length int64)
-	// Shorten, if set, leaves out of a call what the state that it will be applied to has already, so that the
-	// log need not have it. takesAway: it may take such things away from others. The store's lock is held.
+	// Shorten, if set, removes from a call the data that the state already contains, so that it need not be written to
+	// the log. takesAway reports that the call may remove such data, on which other shortened calls rely. It is called
+	// with the store's lock held.
 	Shorten func(st *store.Store, args [][]byte) (short [][]byte, takesAway bool)
-	// WhenFull, if set, is for a command with DenyOOM that a full node executes all the same. It returns the
-	// arguments that tell the command so, with the error reply of others.
+	// WhenFull, if set, lets a node that is out of memory execute a DenyOOM command anyway. It returns arguments that
+	// pass this condition to the command, along with the error that other commands get.
 	WhenFull func(args [][]byte, refusal string) [][]byte
-	// Reaching: it may need keys that it does not name. If one lies elsewhere, it does nothing and replies
-	// ErrElsewhere; whoever sees that can have it run where all of them are brought together.
+	// Reaching is set if the command may access undeclared keys. If one is in another partition, the command has no
+	// effect and replies ErrNonLocalKey, and the caller can retry it on gathered keys.
 	Reaching bool
-	// ReachesOut, if set for a Reaching one, tells whether the arguments of a call say that it may.
+	// ReachesOut, if set along with MayAccessUndeclared, reports whether the arguments of a call indicate such an
+	// access.
 	ReachesOut func(s *Spec, args [][]byte) bool
 	// Undeclared, if set, reports whether a call may use keys that it does not declare, in any partition.
 	Undeclared func(s *Spec, args [][]byte) bool
-	// Naming: it is a program with commands that concern keys which they do not name, wherever these lie, and no
-	// partition can execute it. A node leads it.
+	// Naming marks a program whose commands use undeclared keys in any partition. No single partition can execute it,
+	// so a node coordinates it.
 	Naming bool
-	// Asked, if set, returns what the client has sent of which an internal command was made.
+	// Asked, if set, returns the client's original arguments for an internal command.
 	Asked func(args [][]byte) [][]byte
-	// Wait, if set, returns how long a call may wait until there is something to tell.
-	// Only the leader answers such a command.
+	// Wait, if set, returns how long a call may wait for results. Only the leader serves such a command.
 	Wait func(args [][]byte) time.Duration
-	// Held, if set, says how such a read is held until there is something to tell.
+	// Held, if set, describes how a read with Wait is held until it has results.
 	Held *Held
-	// OfPartition, for a command of nodes, says that it is about the partition itself and not about keys. It is executed
-	// only while who has routed it knows how often that was split.
+	// OfPartition marks an internal command that addresses a partition rather than keys. It is executed only if the
+	// router's split count for the partition is current.
 	OfPartition bool
-	// Pause, if set, is for a command that has its client wait with some arguments only: it returns for
-	// how long a call may, or 0.
+	// Pause is set for a command that blocks only with certain arguments. It returns the timeout of a call, or 0 if the
+	// call does not block.
 	Pause func(args [][]byte) time.Duration
-	// Awaits, for a write with Wait, is the type of the keys that it may wait for: those that it
-	// takes elements from. Run does not wait, but replies null.
+	// Awaits is the type of the keys from which a write with Wait takes elements. Run itself never blocks; it replies
+	// null.
 	Awaits store.Kind
-	// OtherDatabase, if set, returns the database that a call names for the second key, if it does.
+	// OtherDatabase, if set, returns the database that a call specifies for its second key, if any.
 	OtherDatabase func(args [][]byte) (database int, ok bool)
-	// Apart, if set, says how to execute a call whose keys lie in several partitions without bringing
-	// together what they hold.
+	// Apart, if set, describes how to execute a cross-partition call without gathering its values.
 	Apart func(args [][]byte) *Steps
-	// Step is what a command of nodes does for a transaction over several partitions.
+	// Step is the role of an internal command in a cross-partition transaction.
 	Step Step
-	// Hasty, for a write with Wait that moves elements to another key, returns the arguments of one that does
-	// the same without waiting.
+	// Hasty is set for a blocking write that moves elements to another key. It returns the arguments of the
+	// non-blocking equivalent.
 	Hasty func(args [][]byte) [][]byte
-	// Program, if set, returns the commands that a call consists of, each with the protocol
-	// version of its reply, a byte, as an argument before its name (see Transaction); false: the
-	// arguments make no sense.
+	// Program, if set, returns the commands that a call consists of, or false if the arguments are malformed. Each
+	// command is preceded by a one-byte argument with the protocol version of its reply; see Transaction.
 	Program func(args [][]byte) (commands Batch, ok bool)
-	// Subcommands of a container, by name.
+	// Subcommands lists the subcommands of a container command.
 	Subcommands []*Spec
 
-	// Syntax is what may follow the name, as the documentation of Redis writes
-	// it (see Arguments); empty for no arguments.
+	// Syntax describes the arguments in the notation of the Redis documentation (see Arguments). It is empty if there
+	// are none.
 	Syntax string
-	// Complexity is what executing it takes on the leader; empty: O(1).
+	// Complexity is the time complexity on the leader. Empty means O(1).
 	Complexity string
 	// Group, Since and Summary are for COMMAND DOCS; Tips for COMMAND INFO.
 	Group, Since, Summary string
 	Tips                  []string
-	Deprecated            Deprecation // of what Redis has replaced
-	// Difference says how the command differs from that of Redis 7.2, and why,
-	// for the documentation. Empty: not at all.
+	Deprecated            Deprecation // set if Redis has deprecated the command
+	// Difference documents how and why the command differs from Redis 7.2. It is empty if it does not.
 	Difference string
 
-	table *Table // that it is in
+	table *Table // the table that the spec belongs to
 }
 
-// Deprecation says since which version of Redis a command is deprecated, and what is
-// used instead. Both are empty for a command that is not.
+// Deprecation holds the Redis version that deprecated a command, and its replacement. Both are empty if the command is
+// not deprecated.
 type Deprecation struct{ Since, Instead string }
 
-// Flags say what kind of command it is.
+// Flags is a set of command properties.
 type Flags uint32
 
 // The flags. Those with a Redis name are shown by COMMAND.
 const (
 	Write    Flags = 1 << iota // goes through the log
 	ReadOnly                   // reads the store
-	DenyOOM                    // may need more memory: refused when there is none
+	DenyOOM                    // may allocate memory, so it is rejected when none is left
 	Admin
 	NoScript
 	Loading
 	Stale
 	Fast
 	NoAuth
-	// MovableKeys follows from KeySpecs: FirstKey does not tell all.
+	// MovableKeys is derived from KeySpecs. It means that FirstKey, LastKey and KeyStep do not cover all keys.
 	MovableKeys
 	AllowBusy
-	NoMulti // refused inside of a transaction
+	NoMulti // rejected inside a transaction
 	NoAsyncLoading
 	SkipSlowlog // not in the slow log
-	// Internal commands are made by nodes and refused from clients.
+	// Internal commands are issued by nodes and rejected from clients.
 	Internal
-	// ClusterOnly commands are for cluster clients and refused from others.
+	// ClusterOnly commands are accepted only from cluster clients.
 	ClusterOnly
-	// Debugging commands are refused unless the server is told to allow them.
+	// Debugging commands are rejected unless the server is configured to allow them.
 	Debugging
-	// Heavy commands may take long although they are about few keys, so that clients who share
-	// a loop with theirs must not wait for them.
+	// Heavy commands may be slow despite having few keys, so they must not run on an event loop shared with other
+	// clients.
 	Heavy
-	// Looks commands reply with the values of their keys, or null: that is how hits and
-	// misses are counted.
+	// Looks marks commands that reply with the values of their keys, or null, from which keyspace hits and misses are
+	// counted.
 	Looks
-	// Foreign ones are none: only another protocol has them.
+	// Foreign marks words of other protocols, such as POST, that are not Redis commands.
 	Foreign
-	// Blocking commands may have their client wait for others.
+	// Blocking commands may block their client.
 	Blocking
-	// MayWrite is Write for commands that are not known as writes: clients and rules for users see no flag.
+	// MayWrite is like Write, but is not visible to clients or ACL rules.
 	MayWrite
 	SkipMonitor
-	NoMandatoryKeys // there may be none
-	// WholeDatabase commands are about all keys of the client's database: Context.Database.
+	NoMandatoryKeys // the command may have no keys
+	// WholeDatabase commands operate on all keys of the client's database, Context.Database.
 	WholeDatabase
-	// PubSub commands are about messages.
+	// PubSub marks pub/sub commands.
 	PubSub
 	// Whole commands write atomically across partitions, if all nodes support that. Their scope is Keys or Partitions.
 	Whole
-	// Inner commands are those of nodes that may be in programs which nodes make.
+	// Inner marks internal commands that may appear in programs built by nodes.
 	Inner
-	// Errand commands of nodes go ahead of writes that wait: these may wait for them.
+	// Errand marks internal commands that bypass waiting writes, because those writes may be waiting for them.
 	Errand
 	// LegacyDenyOOM commands had DenyOOM before batch format 5. Scripts in log entries of those formats must replay with it.
 	LegacyDenyOOM
@@ -193,50 +188,50 @@ func (f Flags) Names() []string {
 	return out
 }
 
-// Scope says what a command concerns.
+// Scope determines how a command is routed.
 type Scope uint8
 
 // The scopes.
 const (
-	// Connection: answered by the server, from what it knows.
+	// Connection commands are answered by the server from its own state.
 	Connection Scope = iota
-	// Key: the keys belong together. Those of cluster clients lie in one slot, or the answer is CROSSSLOT; for
-	// others see together.go.
+	// Key commands have interdependent keys. For cluster clients the keys must be in one slot, or the reply is
+	// CROSSSLOT; for other clients see two_phase.go.
 	Key
-	// Keys: each key stands for itself; the call is split by partition.
+	// Keys commands treat each key independently, so a call is split by partition.
 	Keys
-	// Partitions: all partitions.
+	// Partitions commands are sent to all partitions.
 	Partitions
-	// OnePartition: the cursor in argument 1 names the partition.
+	// OnePartition commands are sent to the partition named by the cursor in argument 1.
 	OnePartition
-	// Slot: argument 2 names the slot.
+	// Slot commands are sent to the owner of the slot in argument 2.
 	Slot
 )
 
-// Merge says how the replies of several partitions become one.
+// Merge specifies how the replies of several partitions are merged.
 type Merge uint8
 
-// The ways to merge.
+// The merge strategies.
 const (
 	MergeNone   Merge = iota
 	MergeSum          // integers are added up
 	MergeOK           // OK if all are
 	MergeByKey        // one array element per key, in the order of the keys
-	MergeConcat       // arrays are put one after the other
+	MergeConcat       // arrays are concatenated
 	MergeMin          // the smallest integer
-	MergeSame         // all say the same
-	MergeRandom       // one of the keys, with the chance of a partition by its size
-	MergeFound        // what those keys have that have something, in the order of the keys
+	MergeSame         // all replies are identical
+	MergeRandom       // one of the keys, weighted by partition size
+	MergeFound        // the results of the keys that have any, in key order
 	MergeTokens       // see RINGKV.WATCH
 )
 
-// IsWrite tells whether the command goes through the log.
+// IsWrite reports whether the command goes through the log.
 func (s *Spec) IsWrite() bool { return s.Flags&(Write|MayWrite) != 0 }
 
-// AwaitsElements tells whether a call may wait until there is something to take.
+// AwaitsElements reports whether the command is a write that may block until elements are available.
 func (s *Spec) AwaitsElements() bool { return s.Wait != nil && s.IsWrite() }
 
-// Pauses tells whether a call may have its client wait until there is something for it.
+// Pauses reports whether a call with these arguments may block its client.
 func (s *Spec) Pauses(args [][]byte) bool {
 	if s.Pause != nil {
 		return s.Pause(args) > 0
@@ -244,12 +239,12 @@ func (s *Spec) Pauses(args [][]byte) bool {
 	return s.AwaitsElements()
 }
 
-// ArityOK tells whether n arguments, the name included, are acceptable.
+// ArityOK reports whether the command accepts n arguments, including the name.
 func (s *Spec) ArityOK(n int) bool {
 	return n == s.Arity || s.Arity < 0 && n >= -s.Arity
 }
 
-// Subcommand returns the subcommand of that name in any case, or nil.
+// Subcommand returns the subcommand with the given name, ignoring case, or nil.
 func (s *Spec) Subcommand(name []byte) *Spec {
 	for _, sub := range s.Subcommands {
 		if len(name) == len(sub.Name) && strings.EqualFold(sub.Name, string(name)) {
@@ -259,7 +254,7 @@ func (s *Spec) Subcommand(name []byte) *Spec {
 	return nil
 }
 
-// Differences that commands of several types have.
+// Values of Spec.Difference shared by commands of several types.
 const (
 	AcrossSlots   = "Atomic across slots. On the cluster port, keys in different slots fail with CROSSSLOT, as in Redis Cluster."
 	EachPartition = "Keys can be in any slots. Atomic within each partition, but across partitions only inside MULTI."

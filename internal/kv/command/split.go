@@ -8,14 +8,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// A partition gives half of its slots to a new one by an entry in its log; see replica/split.go. Whoever routes a
-// call may not know of that yet. So a call says how often its partition had been split as far as its router knows,
-// and only a replica that agrees executes it. What nodes ask of each other is told by its keys instead.
+// A partition hands half of its slots to a child partition through an entry in its log; see replica/split.go. A router
+// may not know of the split yet, so each call carries the split count known to its router, and a replica executes the
+// call only if the count matches. Internal commands are checked by their keys instead.
 
-// SplitOff is what a partition was told to do by RINGKV.SPLIT.
+// SplitOff holds the arguments of RINGKV.SPLIT.
 type SplitOff struct {
-	Into   uint32 // the number of the new partition
-	Splits int    // how often the partition had been split before
+	Into   uint32 // the child partition
+	Splits int    // the parent's split count before this split
 }
 
 var splitSpec = &Spec{
@@ -32,18 +32,19 @@ var splitSpec = &Spec{
 	},
 }
 
-// Splitting has the command by which a partition is split.
+// Splitting lists the internal commands that split a partition.
 var Splitting = []*Spec{splitSpec}
 
-// Split returns the command by which a partition is split.
+// Split returns the command that splits a partition.
 func Split(s SplitOff) [][]byte {
 	return [][]byte{[]byte(splitSpec.Name), strconv.AppendUint(nil, uint64(s.Into), 10), strconv.AppendInt(nil, int64(s.Splits), 10)}
 }
 
-// longestSplit is more than the bytes of a batch that splits a partition: it has nothing else.
+// longestSplit is an upper bound on the size of a batch that splits a partition. Such a batch contains no other
+// command.
 const longestSplit = 100
 
-// Into returns the partition that a batch makes, by a split; false if it makes none.
+// Into returns the child partition that the batch creates, or false if the batch is not a split.
 func (b Batch) Into() (partition uint32, ok bool) {
 	if len(b.rest) > longestSplit {
 		return 0, false
@@ -56,11 +57,11 @@ func (b Batch) Into() (partition uint32, ok bool) {
 	return uint32(into), err == nil
 }
 
-// CountsSplits tells whether calls say how often their partition was split.
+// CountsSplits reports whether calls of the command carry their partition's split count.
 func (s *Spec) CountsSplits() bool { return s.Flags&(Internal|Inner) == 0 || s.OfPartition }
 
-// IsAstray tells whether a call has come to a partition that has given away some of what it may be about. It needs
-// the store's lock for reading.
+// IsAstray reports whether a split may have moved some of the call's keys out of this partition. The caller must hold
+// the store's read lock.
 func (c *Call) IsAstray(st *store.Store) bool {
 	splits := st.Splits()
 	if c.Spec.CountsSplits() {

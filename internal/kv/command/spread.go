@@ -2,15 +2,14 @@ package command
 
 import "slices"
 
-// Spread is commands one after the other, each taken apart into what the partitions of its keys have
-// to do.
+// Spread is a sequence of commands, split into one program per partition.
 type Spread struct {
 	router *Router
-	shares []*share // by rising partition
+	shares []*share // in ascending partition order
 	whole  []spreadCommand
 }
 
-// share is what a partition executes, and who gets the replies.
+// share holds the commands for one partition and the calls that receive their replies.
 type share struct {
 	partition uint32
 	commands  Transaction
@@ -22,8 +21,8 @@ type spreadCommand struct {
 	parts []Part
 }
 
-// add takes a command. It returns false if that cannot be taken apart: what it does with one key depends
-// on others, which lie elsewhere.
+// add appends a command. It returns false if the command cannot be split because its keys are interdependent and in
+// different partitions.
 func (s *Spread) add(spec *Spec, args [][]byte, proto uint8) bool {
 	call := NewCall(spec, args, proto)
 	partition, one := s.router.onePartition(spec, args)
@@ -41,7 +40,7 @@ func (s *Spread) add(spec *Spec, args [][]byte, proto uint8) bool {
 		if spec.Scope != Keys || spec.Together != nil && spec.Together(args) {
 			return false
 		}
-		if _, last, step := spec.KeyRange(args); last+step <= len(args) { // else it is refused by whoever gets it
+		if _, last, step := spec.KeyRange(args); last+step <= len(args) { // otherwise the receiving partition rejects it
 			parts = s.router.splitKeys(nil, call)
 		}
 	}
@@ -54,7 +53,7 @@ func (s *Spread) add(spec *Spec, args [][]byte, proto uint8) bool {
 	return true
 }
 
-// share returns that of a partition, and makes one if there is none.
+// share returns the program of a partition, creating it if necessary.
 func (s *Spread) share(partition uint32) *share {
 	i, there := slices.BinarySearchFunc(s.shares, partition, func(s *share, p uint32) int { return int(s.partition) - int(p) })
 	if !there {
@@ -63,7 +62,7 @@ func (s *Spread) share(partition uint32) *share {
 	return s.shares[i]
 }
 
-// of returns the share of a partition, or nil. s may be nil.
+// of returns the program of a partition, or nil. s may be nil.
 func (s *Spread) of(partition uint32) *share {
 	if s != nil {
 		for _, share := range s.shares {
@@ -75,7 +74,7 @@ func (s *Spread) of(partition uint32) *share {
 	return nil
 }
 
-// take takes the reply to the program of a share, and tells whether it is one.
+// take distributes the program's reply to its calls, and reports whether the reply was well formed.
 func (s *share) take(reply []byte) bool {
 	if s == nil {
 		return true
@@ -90,7 +89,7 @@ func (s *share) take(reply []byte) bool {
 	return true
 }
 
-// replies returns those of the commands, in their order, when all shares have theirs.
+// replies returns the merged reply of each command, in order. All programs must have received their replies.
 func (s *Spread) replies() [][]byte {
 	out := make([][]byte, len(s.whole))
 	for i, c := range s.whole {

@@ -5,26 +5,24 @@ import (
 	"strings"
 )
 
-// Argument is one of the arguments that a command takes, or several that belong
-// together, in the terms of Redis 7's COMMAND DOCS.
+// Argument describes one argument of a command, or a group of arguments, as in Redis 7's COMMAND DOCS.
 type Argument struct {
-	// Name of an argument that holds others is made of theirs.
+	// Name is the argument's name. The name of a group is derived from those of its members.
 	Name string
 	Type ArgumentType
-	// Token is the word before the argument, or that it consists of; empty: none.
+	// Token is the keyword that precedes or constitutes the argument, if any.
 	Token string
-	// KeySpec is the index of the spec that finds a key, or is about what a pattern names.
+	// KeySpec is the index of the key spec for a key or key pattern argument.
 	KeySpec int
-	// Optional: it may be left out.
+	// Optional is set if the argument may be omitted.
 	Optional bool
-	// Multiple: it may come several times, with MultipleToken each time after its
-	// token.
+	// Multiple is set if the argument may be repeated, and MultipleToken if its token is repeated with it.
 	Multiple, MultipleToken bool
-	// Arguments of a block follow each other, one of those of a choice is given.
+	// Arguments holds the members of a block or the alternatives of a choice.
 	Arguments []Argument
 }
 
-// ArgumentType is what an argument is.
+// ArgumentType is the type of an Argument.
 type ArgumentType string
 
 // The types.
@@ -40,8 +38,8 @@ const (
 	BlockArgument    ArgumentType = "block"
 )
 
-// typesByName are the types of arguments that are not strings. A name after that of a
-// command stands for this command's alone.
+// typesByName holds the types of non-string arguments. An entry prefixed with a command name applies to that command
+// only.
 var typesByName = map[string]ArgumentType{
 	"bit": IntegerArgument, "bits": IntegerArgument, "client-id": IntegerArgument, "cluster-bus-port": IntegerArgument,
 	"hincrbyfloat increment": DoubleArgument,
@@ -67,13 +65,13 @@ var typesByName = map[string]ArgumentType{
 	"incrbyfloat increment": DoubleArgument, "setbit value": IntegerArgument, "bitfield value": IntegerArgument,
 }
 
-// Arguments returns what Syntax says, piece by piece:
+// Arguments parses Syntax, which uses this notation:
 //
 //	word           an argument
 //	WORD           a token, which belongs to what follows it
-//	[...]          may be left out
-//	<... | ...>    one of several
-//	x y [x y ...]  may be repeated
+//	[...]          optional
+//	<... | ...>    a choice
+//	x y [x y ...]  a repetition
 func (s *Spec) Arguments() []Argument {
 	p := &syntaxParser{spec: s, left: syntaxWords(s.Syntax)}
 	arguments := p.sequence()
@@ -84,9 +82,8 @@ func (s *Spec) Arguments() []Argument {
 	return arguments
 }
 
-// findKeys marks the keys of an argument whose first word is at a position among the
-// command's, and returns the position after it. What may be left out moves nothing:
-// in all commands keys come before it, but those after a word.
+// findKeys marks the keys in an argument that starts at position, and returns the position after it. Optional arguments
+// do not advance the position, because in every command the keys either precede them or follow a keyword.
 func (s *Spec) findKeys(a *Argument, position int) int {
 	if a.Optional {
 		s.findOptionalKey(a, position)
@@ -117,7 +114,7 @@ func (s *Spec) findKeys(a *Argument, position int) int {
 	return position + 1
 }
 
-// findOptionalKey marks an argument that may be left out, or those that it is a choice of.
+// findOptionalKey marks the keys in an optional argument and its members.
 func (s *Spec) findOptionalKey(a *Argument, position int) {
 	for i := range a.Arguments {
 		s.findOptionalKey(&a.Arguments[i], position)
@@ -132,7 +129,7 @@ func (s *Spec) findOptionalKey(a *Argument, position int) {
 	}
 }
 
-// syntaxWords takes a syntax apart: words, brackets, bars and ellipses.
+// syntaxWords splits a syntax string into words, brackets, bars and ellipses.
 func syntaxWords(syntax string) []string {
 	for _, mark := range []string{"[", "]", "<", ">", "|"} {
 		syntax = strings.ReplaceAll(syntax, mark, " "+mark+" ")
@@ -143,7 +140,7 @@ func syntaxWords(syntax string) []string {
 type syntaxParser struct {
 	spec *Spec
 	left []string
-	// choiceRepeated: the choice that is being read ends with its own repetition.
+	// choiceRepeated is set if the choice being parsed ends with its own repetition.
 	choiceRepeated bool
 }
 
@@ -154,7 +151,7 @@ func (p *syntaxParser) next() string {
 	return word
 }
 
-// take removes the next word if it is this one.
+// take consumes the next word if it equals word, and reports whether it did.
 func (p *syntaxParser) take(word string) bool {
 	found := len(p.left) > 0 && p.left[0] == word
 	if found {
@@ -163,10 +160,10 @@ func (p *syntaxParser) take(word string) bool {
 	return found
 }
 
-// sequence reads arguments that follow each other, to the end of their group.
+// sequence parses consecutive arguments up to the end of their group.
 func (p *syntaxParser) sequence() []Argument {
 	var out []Argument
-	token := -1 // the last one's place, while what belongs to it follows
+	token := -1 // index of the token whose arguments are being parsed
 	end := func() {
 		if token >= 0 {
 			out = append(out[:token], withToken(out[token], out[token+1:]))
@@ -202,8 +199,8 @@ func (p *syntaxParser) sequence() []Argument {
 	return out
 }
 
-// group reads what is in brackets: arguments, or one choice. It tells whether they
-// repeat those before them.
+// group parses the contents of brackets: a sequence or one choice. repetition reports whether they repeat the preceding
+// arguments.
 func (p *syntaxParser) group(closing string) (_ []Argument, repetition bool) {
 	first := p.sequence()
 	if p.take("|") {
@@ -224,7 +221,7 @@ func (p *syntaxParser) group(closing string) (_ []Argument, repetition bool) {
 	return first, repetition
 }
 
-// repeat makes the last arguments those that may come several times.
+// repeat marks the trailing arguments of before that correspond to group as repeatable.
 func (p *syntaxParser) repeat(before, group []Argument) []Argument {
 	at := len(before) - len(group)
 	switch {
@@ -238,7 +235,7 @@ func (p *syntaxParser) repeat(before, group []Argument) []Argument {
 	return before
 }
 
-// withToken puts a token before the arguments that follow it.
+// withToken combines a token with the arguments that follow it.
 func withToken(token Argument, following []Argument) Argument {
 	switch {
 	case len(following) == 0:
@@ -251,7 +248,7 @@ func withToken(token Argument, following []Argument) Argument {
 	return Argument{Name: token.Name, Type: BlockArgument, Token: token.Token, Arguments: slices.Clone(following)}
 }
 
-// together makes one argument of several.
+// together combines arguments into a block. A single argument is returned as is.
 func together(arguments []Argument) Argument {
 	if len(arguments) == 1 {
 		return arguments[0]

@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// written is the syntax of an argument, as the table writes it.
+// written formats an argument in the notation of Spec.Syntax.
 func written(a command.Argument) string {
 	var core string
 	switch a.Type {
@@ -80,7 +80,7 @@ func TestEveryRequiredKeyIsMarkedAsOne(t *testing.T) {
 			want := 0
 			for _, k := range s.KeySpecs {
 				if k.Others != nil {
-					continue // it finds none
+					continue // this spec matches no arguments
 				}
 				want++
 				if k.Last > 0 {
@@ -92,7 +92,7 @@ func TestEveryRequiredKeyIsMarkedAsOne(t *testing.T) {
 	}
 }
 
-// leastWords is the number of words that an argument takes at least.
+// leastWords returns the minimum number of words in an argument.
 func leastWords(a command.Argument) int {
 	if a.Optional {
 		return 0
@@ -115,7 +115,7 @@ func leastWords(a command.Argument) int {
 	return n
 }
 
-// requiredArguments counts what the syntax demands, the name included.
+// requiredArguments returns the number of arguments that the syntax requires, including the name.
 func requiredArguments(s *command.Spec) int {
 	n := len(strings.Split(s.FullName, "|"))
 	for _, a := range s.Arguments() {

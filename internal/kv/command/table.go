@@ -5,18 +5,18 @@ import (
 	"strings"
 )
 
-// Table is the commands that a program has. Make one with NewTable; it never changes.
+// Table is an immutable set of commands. Create one with NewTable.
 type Table struct {
 	byName  map[string]*Spec
 	byID    []*Spec
 	visible []*Spec
 }
 
-// longestName is the length of the longest command name in a table.
+// longestName is the maximum length of a command name.
 const longestName = 32
 
-// NewTable puts families of commands together. Their specs belong to this table from then on. It
-// panics if one of them is not sound, so that a program with such a table does not start.
+// NewTable builds a table from families of commands and takes ownership of their specs. It panics if a spec is invalid,
+// so that the mistake is caught at startup.
 func NewTable(families ...[]*Spec) *Table {
 	t := &Table{byName: map[string]*Spec{}}
 	for _, family := range families {
@@ -52,7 +52,7 @@ func (t *Table) number(s *Spec) {
 	t.byID = append(t.byID, s)
 }
 
-// problem says what is wrong with a spec, if something is.
+// problem returns the reason why the spec is invalid, or "" if it is valid.
 func (s *Spec) problem() string {
 	if s.table != nil {
 		return "it already belongs to another table"
@@ -71,8 +71,8 @@ func (s *Spec) problem() string {
 	return ""
 }
 
-// Lookup returns the command of that name in any case, or nil. It does not look at
-// subcommands, and finds internal commands too.
+// Lookup returns the command with the given name, ignoring case, or nil. It finds internal commands but not
+// subcommands.
 func (t *Table) Lookup(name []byte) *Spec {
 	if len(name) > longestName {
 		return nil
@@ -87,8 +87,8 @@ func (t *Table) Lookup(name []byte) *Spec {
 	return t.byName[string(lower[:len(name)])]
 }
 
-// Resolve returns the command or subcommand that a client asks for, or nil after
-// adding the error reply that Redis gives. args has at least the name.
+// Resolve returns the command or subcommand requested by a client. On failure it writes the same error as Redis and
+// returns nil. args must not be empty.
 func (t *Table) Resolve(args [][]byte, r *Reply) *Spec {
 	spec := t.Lookup(args[0])
 	if spec == nil || spec.Flags&(Internal|Foreign) == Internal {
@@ -121,7 +121,7 @@ func unknownCommand(args [][]byte, r *Reply) {
 	r.Error("ERR unknown command '" + clip(args[0], 128) + "', with args beginning with: " + b.String())
 }
 
-// clip is what %.*s prints of a string.
+// clip truncates b as C's %.*s does.
 func clip(b []byte, n int) string {
 	b = CString(b)
 	return string(b[:min(n, len(b))])
@@ -133,8 +133,7 @@ func (s *Spec) Table() *Table { return s.table }
 // All returns the commands that clients may use, in the order of the families.
 func (t *Table) All() []*Spec { return t.visible }
 
-// Specs returns how many specs there are, subcommands and internal ones included:
-// all IDs are below.
+// Specs returns the number of specs, including subcommands and internal commands. All IDs are less than this number.
 func (t *Table) Specs() int { return len(t.byID) }
 
 // ByID returns the spec with that ID.

@@ -9,15 +9,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// A call that may wait for elements takes them by an internal command that names the call:
+// A blocking call takes elements through an internal command that carries the call's ID:
 //
 //	RINGKV.TAKE id program key [key ...]
 //
-// So all replicas know who got something, and when a leader dies before it could say so, the next
-// one does not hand out an element in its place. id has 8 bytes, little endian. The program is the
-// command as in a batch, with the protocol version of its reply, a byte, before its name.
+// All replicas therefore know which calls were served. If a leader fails before it can reply, its successor does not
+// serve the same call a second element. id is 8 bytes, little endian. The program is the command, encoded as in a batch
+// and preceded by a one-byte argument with the protocol version of its reply.
 
-// TakeArgs makes the arguments by which a call takes elements.
+// TakeArgs returns the RINGKV.TAKE command for a blocking call.
 func TakeArgs(id uint64, c *Call) [][]byte {
 	program := binary.AppendUvarint(make([]byte, 0, CommandSize(c.Args)+2), uint64(len(c.Args)+1))
 	program = appendArgs(append(program, 1, c.Out.Proto), c.Args)
@@ -28,7 +28,7 @@ func TakeArgs(id uint64, c *Call) [][]byte {
 	return args
 }
 
-// Taking has the commands behind TakeArgs, LookArgs and AppendNames.
+// Taking lists the internal commands behind TakeArgs, AwaitKeyArgs and AppendRequestIDs.
 var Taking = []*Spec{takeSpec, lookForList, lookForSortedSet, namesSpec}
 
 var takeSpec = &Spec{
@@ -36,7 +36,7 @@ var takeSpec = &Spec{
 	Run: take, Program: taken,
 }
 
-// taken returns the command of RINGKV.TAKE.
+// taken returns the command nested in a RINGKV.TAKE.
 func taken(args [][]byte) (Batch, bool) {
 	n, err := countCommands(args[2])
 	return Batch{rest: args[2]}, err == nil && n == 1 && len(args[1]) == 8
@@ -49,20 +49,20 @@ func take(c *Context, args [][]byte, r *Reply) {
 		return
 	}
 	inner, _ := program.Next(nil)
-	r.Proto = inner[0][0] // all replicas make the reply that the client is to have
+	r.Proto = inner[0][0] // every replica builds the reply in the client's protocol version
 	c.Execute(c.Table.Executable(inner[1:]), inner[1:], r)
 	if !r.IsError() && !r.IsNull() {
 		c.Served = append(c.Served, binary.LittleEndian.Uint64(args[1]))
 	}
 }
 
-// IsNull tells whether the reply is the absence of a value or of an array.
+// IsNull reports whether the reply is a null value or a null array.
 func (r *Reply) IsNull() bool {
 	return string(r.Buf) == "*-1\r\n" || string(r.Buf) == "$-1\r\n" || string(r.Buf) == "_\r\n"
 }
 
-// LookArgs makes a call that waits until a key is a list or a sorted set, and takes nothing. Who
-// waits for keys in several partitions learns from it where to ask.
+// LookArgs returns a command that blocks until key holds a list or sorted set, without taking any elements. A call that
+// blocks on keys in several partitions uses it to learn which key is ready.
 func LookArgs(kind store.Kind, key []byte) (*Spec, [][]byte) {
 	spec := lookForList
 	if kind == store.SortedSet {
@@ -76,7 +76,8 @@ var (
 	lookForSortedSet = lookSpec("ringkv.look.sortedset", store.SortedSet)
 )
 
-// lookSpec makes a command that looks at a key, as a write because it waits among those.
+// lookSpec returns the spec of a command that checks whether a key has the given kind. It is flagged as a write so that
+// it waits in the same queue as blocking writes.
 func lookSpec(name string, kind store.Kind) *Spec {
 	return &Spec{
 		Name: name, Arity: 2, Format: formats.Collections, Flags: Write | Internal, Scope: Key, KeySpecs: OneKey(KeyRO),

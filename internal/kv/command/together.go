@@ -9,65 +9,66 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// A call whose keys lie in several partitions is executed as if they lay in one: nobody sees a part
-// of it, and all that happens has one order. The node of the client leads it, by commands that each
-// concern one partition and go through its log:
+// A call whose keys span several partitions runs as a two-phase commit and is atomic and strictly serializable. The
+// client's node is the coordinator. The partitions are the participants; the last is the primary and the others are
+// secondaries. Each step is a command that goes through the log of one participant:
 //
-//	LOCK     in every partition but the last: nobody else reads or writes the keys from here on, and
-//	         those that the client has watched are as they were
-//	DECIDE   in the last partition: it executes its own commands, and notes that, and what, the
-//	         others are to execute. Before this entry nothing has happened, after it all has
-//	FINISH   in the others: they execute their commands and unlock the keys
-//	FORGET   in the last one, some time later: the note is not needed any more
+//	LOCK     at each secondary: blocks other reads and writes of the keys, and
+//	         checks that the watched keys are unchanged
+//	DECIDE   at the primary: executes its commands and writes a commit record that
+//	         holds the secondaries' commands. This entry is the commit point
+//	FINISH   at each secondary: executes its commands and unlocks the keys
+//	FORGET   at the primary, some time later: deletes the commit record
 //
-// Calls that depend on what keys of other partitions hold, such as RENAME, lock all partitions, and
-// LOCK replies with what has to be known. Then COMMIT takes the place of DECIDE. If all that is to be
-// done lies in one partition, its FINISH is all that is needed.
+// A call that depends on values in other partitions, such as RENAME, locks all participants, and LOCK returns the
+// values it needs. COMMIT then replaces DECIDE. If only one participant has writes, its FINISH suffices.
 //
-// # Why it is right
+// # Correctness
 //
-// The moment of a transaction is that at which the entry of DECIDE is applied. The keys of the last
-// partition change there. Those of the others were locked before and are until FINISH, so nobody has
-// read or written them in between: it is as if they had changed at that moment, too. The locks are
-// part of the partitions' states, so they hold through elections, moves and restarts. What would
-// have to wait for them waits at the leader (replica/parked.go): no entry that concerns a locked key
-// ever comes into the log between LOCK and FINISH.
+// A transaction takes effect when its DECIDE entry is applied, which is when the primary's keys change. The
+// secondaries' keys are locked from before that point until FINISH, so no other call reads or writes them in between,
+// and they appear to change at the same instant. Locks are part of the replicated state and survive elections, replica
+// moves and restarts. Conflicting calls wait at the leader, before they are proposed, so no entry that touches a locked
+// key enters the log between LOCK and FINISH.
 //
-// Nobody waits in a circle: who holds locks waits only in partitions behind those. Who asks for
-// several at once does not wait at all, but gives up what it got, and then asks for one after the other.
+// Transactions cannot deadlock, because one that holds locks waits only in higher-numbered partitions. A coordinator
+// that requests several locks in parallel does not wait at all: on a conflict it releases the locks it got and then
+// acquires them in partition order.
 //
-// # When somebody does not come back
+// # Recovery
 //
-// The leader of a partition with a lock whose node is gone, or takes too long, asks the last partition
-// by SETTLE. That either finds the note of DECIDE, or notes that the transaction is given up. DECIDE
-// does nothing when it finds that, and nobody sends it twice, so the answer holds for ever. Given up,
-// the lock goes without a trace. Decided, the leader of the last partition has the others finish,
-// as the note says. FINISH does nothing where the lock is gone, so it may come any number of times.
+// If the coordinator of a lock fails or takes too long, the leader of the locked partition sends SETTLE to the primary.
+// SETTLE either finds the commit record or records the transaction as aborted. DECIDE has no effect once a record
+// exists and is never sent twice, so the outcome is final. If the transaction aborted, the lock is simply released. If
+// it committed, the primary's leader sends the secondaries the commands from the record. FINISH has no effect once the
+// lock is gone, so it is idempotent.
 //
-// Notes stay for a day when nobody is there to have them forgotten: nothing is on its way for that long.
+// A record that no coordinator deletes is kept for a day, which is longer than any request stays in flight.
 //
-//	RINGKV.LOCK     id about program key [key ...]    the replies of the program
-//	RINGKV.DECIDE   id others program key [key ...]   the replies of the program
-//	RINGKV.COMMIT   as RINGKV.DECIDE, where the keys are locked
-//	RINGKV.FINISH   id "" program [key ...]           the replies, or a null array if it is over
-//	RINGKV.SETTLE   id                                0 given up, 1 decided, or what DECIDE replied
-//	RINGKV.FORGET   how id [id ...]
+// # Commands
 //
-// Programs, and the null array when a watched key has changed, are those of a Transaction.
+//	RINGKV.LOCK     id info program key [key ...]          the program's replies
+//	RINGKV.DECIDE   id secondaries program key [key ...]   the program's replies
+//	RINGKV.COMMIT   like RINGKV.DECIDE, for keys that are locked
+//	RINGKV.FINISH   id "" program [key ...]                the replies, or a null array if the lock is gone
+//	RINGKV.SETTLE   id                                     0 if aborted; 1 or DECIDE's reply if committed
+//	RINGKV.FORGET   mode id [id ...]
+//
+// See Transaction for the encoding of programs and for the null array that reports a changed watched key.
 
-// Errors of these commands.
+// Error replies of the two-phase commit commands.
 const (
-	// ErrGivenUp: the transaction took too long, and does not happen.
+	// ErrGivenUp means that the transaction timed out and was aborted.
 	ErrGivenUp = "GIVENUP the transaction was given up"
-	// ErrLocked: another transaction has locked a key, and who asked does not want to wait.
+	// ErrLocked means that a no-wait lock request conflicted with another transaction.
 	ErrLocked = "LOCKED another transaction has a key"
-	// ErrHeld: no transaction over several partitions begins now, since a backup is being made.
+	// ErrHeld means that new cross-partition transactions are paused for a backup.
 	ErrHeld = "HELD a backup is being made"
 
 	errMalformed = "ERR malformed transaction"
 )
 
-// Step is what a command does for a transaction over several partitions.
+// Step is the role of a command in a cross-partition transaction.
 type Step uint8
 
 // The steps.
@@ -80,7 +81,7 @@ const (
 	StepSettle
 )
 
-// steps are the commands, without and with what may need memory.
+// steps holds the commands for each step, without and with DenyOOM.
 var steps = map[Step][2]*Spec{
 	StepLock:   {stepSpec("ringkv.lock", StepLock, 0, lock), stepSpec("ringkv.lockmore", StepLock, DenyOOM, lock)},
 	StepDecide: {stepSpec("ringkv.decide", StepDecide, 0, decide), stepSpec("ringkv.decidemore", StepDecide, DenyOOM, decide)},
@@ -104,27 +105,28 @@ var settleSpec = &Spec{Name: "ringkv.settle", Arity: 2, Format: formats.Transact
 
 var forgetSpec = &Spec{Name: "ringkv.forget", Arity: -3, Format: formats.Transactions, Flags: Write | Internal | Errand, Scope: OnePartition, Run: forget}
 
-// Together are the commands of transactions over several partitions.
+// Together lists the internal commands of cross-partition transactions.
 var Together = []*Spec{
 	steps[StepLock][0], steps[StepLock][1], steps[StepDecide][0], steps[StepDecide][1], steps[StepCommit][0], steps[StepCommit][1],
 	steps[StepFinish][0], settleSpec, forgetSpec, packSpec, putSpec,
 }
 
-// Lock says who has locked a key. It is a document of the shelf store.Transactions, named as the key.
+// Lock identifies the transaction that has locked a key. It is stored in the metadata namespace store.Transactions
+// under the key's name.
 //
-//	+----+---------+-------+------+
-//	| id | decider | flags | node |   little endian
-//	+----+---------+-------+------+
-//	   8      4        1     rest
+//	+----+---------+-------+-------------+
+//	| id | primary | flags | coordinator |   little endian
+//	+----+---------+-------+-------------+
+//	   8      4        1        rest
 type Lock struct {
 	ID      []byte
-	Decider uint32 // the partition that decides
-	// Hurried: who asks does not wait for others.
+	Decider uint32 // the partition that stores the commit record
+	// Hurried makes the request fail on a conflict instead of waiting.
 	Hurried bool
-	// Overdraws: the replies to the lock's program are built even if they exceed the memory budget. Earlier releases have
-	// no budget and ignore the flag.
+	// Overdraws allows the replies to the lock's program to exceed the memory budget. Earlier releases have no budget
+	// and ignore the flag.
 	Overdraws bool
-	Node      string // that leads the transaction
+	Node      string // the node that coordinates the transaction
 }
 
 const lockHeader = 13
@@ -146,7 +148,7 @@ func (l *Lock) about() []byte {
 	return append(append(binary.LittleEndian.AppendUint32(nil, l.Decider), flags), l.Node...)
 }
 
-// ParseLock reads such a document.
+// ParseLock decodes a stored lock. It returns false if the input is too short.
 func ParseLock(document []byte) (l Lock, ok bool) {
 	if len(document) < lockHeader {
 		return l, false
@@ -157,25 +159,26 @@ func ParseLock(document []byte) (l Lock, ok bool) {
 	}, true
 }
 
-// IsHurried tells whether a LOCK does not wait for others.
+// IsHurried reports whether args are those of a no-wait LOCK.
 func IsHurried(args [][]byte) bool { return hasLockFlag(args, lockHurried) }
 
 func hasLockFlag(args [][]byte, flag byte) bool { return len(args[2]) > 4 && args[2][4]&flag != 0 }
 
-// holds tells whether a transaction has locked a key.
+// holds reports whether transaction id holds the lock on key.
 func holds(st *store.Store, id, key []byte) bool {
 	document := st.Document(store.Transactions, lockName(key))
 	return document != nil && bytes.HasPrefix(document, id)
 }
 
-// IsLocked tells whether a key is locked, but for one transaction. It needs the lock for reading.
+// IsLocked reports whether key is locked by a transaction other than exceptID, which may be nil. The caller must hold
+// the store's read lock.
 func IsLocked(st *store.Store, key, but []byte) bool {
 	document := lockOn(st, key)
 	return document != nil && (but == nil || !bytes.HasPrefix(document, but))
 }
 
-// meetsLock tells whether a read has to wait, since others may have seen what a transaction has done while its
-// part of this partition is not done yet. In the partition that decides nobody has.
+// meetsLock reports whether a read must wait for a transaction whose effects may already be visible elsewhere but are
+// not yet applied in this partition. That cannot happen in the transaction's primary.
 func (c *Call) meetsLock(st *store.Store, partition uint32) bool {
 	return !c.ReadAny && c.Spec.AnyKey(c.Args, func(key []byte) bool { return blocksRead(st, partition, key) })
 }
@@ -194,7 +197,7 @@ func lock(c *Context, args [][]byte, r *Reply) {
 	}
 	for _, key := range keys {
 		if IsLocked(c.Store, key, id) || ring.IsEverything(key) && c.Store.Documents(store.Transactions) > 0 {
-			r.Error(ErrLocked) // the leader sees to it that this does not happen
+			r.Error(ErrLocked) // the leader normally prevents this by holding the request back
 			return
 		}
 	}
@@ -211,7 +214,7 @@ func lock(c *Context, args [][]byte, r *Reply) {
 	r.overdraws = false
 }
 
-// unlock takes the locks of a transaction away.
+// unlock releases the locks that transaction id holds on keys.
 func unlock(c *Context, id []byte, keys [][]byte) {
 	for _, key := range keys {
 		if holds(c.Store, id, key) {
@@ -241,7 +244,7 @@ func decide(c *Context, args [][]byte, r *Reply) {
 	unlock(c, id, keys)
 	d := Decision{Kind: Decided, Time: c.Now, Reply: r.Buf[from:], Others: args[2]}
 	if !r.IsComplete() {
-		d.Reply = nil // it is long, and replicas may have left out different parts
+		d.Reply = nil // replicas may have omitted different parts of a long reply
 	}
 	c.Store.PutDocument(store.Decisions, string(id), d.encode())
 }
@@ -293,8 +296,8 @@ func forget(c *Context, args [][]byte, r *Reply) {
 	r.OK()
 }
 
-// What RINGKV.FORGET does: nothing stays of a note, or only that there was a decision, for the node
-// that led the transaction and may yet ask.
+// The modes of RINGKV.FORGET. DropRecord deletes a commit record. KeepStatus keeps only the fact that the transaction
+// committed, for a coordinator that may still ask.
 var (
 	DropWord = []byte("drop")
 	KeepWord = []byte("keep")

@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// spread is a cluster of two partitions: keys with an a and with a b.
+// spread is a cluster of two partitions, one for keys with an a and one for keys with a b.
 type spread struct {
 	t      *testing.T
 	router command.Router

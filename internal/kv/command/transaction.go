@@ -5,27 +5,24 @@ import (
 	"iter"
 )
 
-// Transaction is the commands between MULTI and EXEC on their way through the
-// cluster as one internal command. So it is one entry of the log, and runs under
-// the store's lock with nothing in between:
+// Transaction collects the commands between MULTI and EXEC into one internal command, so that they form a single log
+// entry and run atomically under the store's lock:
 //
 //	RINGKV.EXEC program [key ...]
 //
-// The keys are the watched ones, in the program's order, and those of the commands;
-// by them the transaction is routed. If they lie in several partitions it is taken apart
-// (see together.go). There are none if all that was queued are commands whose arguments
-// make no sense. The program:
+// The keys are the watched keys, in program order, followed by the keys of the commands. They determine routing; if
+// they span partitions, the transaction is split (see two_phase.go). There are no keys if all queued commands have
+// invalid arguments. The program is encoded as:
 //
 //	+---------+-------+-----+------------------+-----+
 //	| watched | token | ... | protocol command | ... |
 //	+---------+-------+-----+------------------+-----+
 //
-// watched and the tokens are unsigned varints; each command is written as in a
-// batch, with the protocol version of its reply, a byte, as an argument before its
-// name. What a command does to the store does not depend on that version.
+// The watched count and the tokens are unsigned varints. Each command is encoded as in a batch, preceded by a one-byte
+// argument with the protocol version of its reply. A command's effect on the store does not depend on that version.
 //
-// The reply is an array with that of each command, or a null array when a watched
-// key has changed; then nothing is executed.
+// The reply is an array of the commands' replies. If a watched key has changed, nothing is executed and the reply is a
+// null array.
 type Transaction struct {
 	keys     [][]byte
 	seen     map[string]struct{}
@@ -33,19 +30,18 @@ type Transaction struct {
 	commands []byte
 	flags    Flags
 	naming   bool
-	// OneSlot: all keys lie in one slot, as those of cluster clients.
+	// OneSlot is set if all keys are in one slot, as they are for cluster clients.
 	OneSlot bool
 }
 
 // Watched is a key that must not have changed when a transaction is executed.
 type Watched struct {
 	Key []byte
-	// Token is what the key was like when WATCH was executed: the store's
-	// revision, times two, plus one if the key was there.
+	// Token is the state of the key at the time of WATCH: twice the store's revision, plus one if the key existed.
 	Token uint64
 }
 
-// Tokens returns what RINGKV.WATCH has replied for so many keys, or false if it is an error.
+// Tokens decodes the reply to a RINGKV.WATCH of the given number of keys. It returns false if the reply is an error.
 func Tokens(reply []byte, keys int) ([]uint64, bool) {
 	state, ok := Integers(reply)
 	if !ok || len(state) != keys+1 {
@@ -60,12 +56,12 @@ func Tokens(reply []byte, keys int) ([]uint64, bool) {
 	return tokens, true
 }
 
-// FitsTransaction tells whether a command may be part of any Transaction: one that is about
-// its keys and nothing else. Others may be part of one that a node leads (Spec.Naming).
+// FitsTransaction reports whether a command operates only on its keys and can therefore be part of any Transaction.
+// Other commands require one that a node coordinates (Spec.NodeCoordinated).
 func (s *Spec) FitsTransaction() bool { return s.Scope == Key || s.Scope == Keys }
 
-// Add adds a command whose arity has been checked. The arguments are
-// copied. Proto is the protocol version of its reply.
+// Add appends a command, copying its arguments. proto is the protocol version of its reply. The arity must have been
+// checked.
 func (t *Transaction) Add(spec *Spec, args [][]byte, proto uint8) {
 	t.flags |= spec.Flags
 	t.naming = t.naming || !spec.FitsTransaction() || !t.OneSlot && spec.ReachesOut != nil && spec.ReachesOut(spec, args)
@@ -92,7 +88,7 @@ func (t *Transaction) addKey(key []byte) {
 	t.keys = append(t.keys, append([]byte(nil), key...))
 }
 
-// Each calls f for each command, in order, until f returns false. It returns false then.
+// Each calls f for each command in order. It stops and returns false as soon as f does.
 func (t *Transaction) Each(f func(spec *Spec, args [][]byte) bool) bool {
 	commands := Batch{rest: t.commands}
 	var args [][]byte
@@ -108,7 +104,7 @@ func (t *Transaction) Each(f func(spec *Spec, args [][]byte) bool) bool {
 // Len returns the number of commands.
 func (t *Transaction) Len() int { return len(t.specs) }
 
-// Size returns the bytes that the commands take.
+// Size returns the encoded size of the commands in bytes.
 func (t *Transaction) Size() int { return len(t.commands) }
 
 // Command returns the internal command that executes the transaction if the
@@ -133,7 +129,7 @@ func (t *Transaction) Command(watched []Watched) (*Spec, [][]byte) {
 	return spec, append(args, t.keys...)
 }
 
-// programOf makes a program. The keys that follow it begin with the watched ones.
+// programOf encodes a program. The key arguments that follow it must begin with the watched keys.
 func programOf(watched []Watched, commands []byte) []byte {
 	program := binary.AppendUvarint(make([]byte, 0, 16*len(watched)+len(commands)+8), uint64(len(watched)))
 	for _, w := range watched {
@@ -146,12 +142,12 @@ func programOf(watched []Watched, commands []byte) []byte {
 type program struct {
 	watched  [][]byte
 	tokens   []byte // uvarints
-	count    int    // of commands
+	count    int    // number of commands
 	commands Batch
 }
 
-// parseProgram takes the command of a transaction apart, whose arity has been
-// checked. It returns false for what Command did not make.
+// parseProgram decodes the arguments produced by Transaction.Command, and returns false if they are malformed. The
+// arity must have been checked.
 func parseProgram(args [][]byte) (p program, ok bool) {
 	count, size := binary.Uvarint(args[1])
 	if size <= 0 || count > uint64(len(args)-2) {
@@ -176,8 +172,7 @@ func commandsOf(args [][]byte) (Batch, bool) {
 	return p.commands, ok
 }
 
-// unchanged tells whether all watched keys are as they were when WATCH was
-// executed.
+// unchanged reports whether no watched key has changed since WATCH.
 func (p program) unchanged(c *Context) bool {
 	for i, token := range p.eachToken() {
 		if c.Store.SetSince(p.watched[i], token>>1) {
@@ -203,7 +198,7 @@ func (p program) eachToken() iter.Seq2[int, uint64] {
 	}
 }
 
-// RINGKV.EXEC program [key ...]. What Executable refuses does not come here.
+// runTransaction implements RINGKV.EXEC program [key ...]. Executable has already validated the nested commands.
 func runTransaction(c *Context, args [][]byte, r *Reply) {
 	p, ok := parseProgram(args)
 	if !ok {
@@ -229,8 +224,8 @@ func (p program) run(c *Context, r *Reply) {
 	r.Proto = proto
 }
 
-// RINGKV.WATCH key [key ...]: the store's revision, and for each key 1 if it is
-// there, else 0. If the keys lie in several partitions it is -1, and their tokens.
+// watch implements RINGKV.WATCH key [key ...]. It replies with the store's revision followed by 1 or 0 for each key,
+// depending on whether it exists. If the keys span partitions, the merged reply is -1 followed by their tokens.
 func watch(c *Context, args [][]byte, r *Reply) {
 	r.Array(len(args))
 	r.Int(int64(c.Store.Revision()))
@@ -243,15 +238,14 @@ func watch(c *Context, args [][]byte, r *Reply) {
 	}
 }
 
-// The commands that execute a Transaction: one that may need memory, one that does not, and one
-// that only reads.
+// The commands that execute a Transaction: for writes that may allocate memory, for other writes, and for reads.
 var (
 	execGrowing = execSpec("ringkv.exec", Write|DenyOOM)
 	execWriting = execSpec("ringkv.execfree", Write)
 	execReading = execSpec("ringkv.execread", ReadOnly)
-	// viewSpec is the last for programs that nodes make, which only leaders execute.
+	// viewSpec is like execReading, for programs built by nodes. Only leaders execute it.
 	viewSpec = execSpec("ringkv.view", ReadOnly|Inner)
-	// These never leave the node of the client.
+	// These commands never leave the client's node.
 	execNaming        = namingSpec("ringkv.execnames", Write)
 	execNamingGrowing = namingSpec("ringkv.execnamesmore", Write|DenyOOM)
 )
@@ -266,11 +260,11 @@ func execSpec(name string, flags Flags) *Spec {
 
 func namingSpec(name string, flags Flags) *Spec {
 	s := execSpec(name, flags)
-	s.Naming, s.Format = true, 4 // since when transactions may concern several partitions
+	s.Naming, s.Format = true, 4 // the format that introduced cross-partition transactions
 	return s
 }
 
-// Transactions are the commands of nodes that make transactions possible.
+// Transactions lists the internal commands that implement MULTI, EXEC and WATCH.
 var Transactions = []*Spec{
 	execGrowing, execWriting, execReading, viewSpec,
 	watchSpec, execNaming, execNamingGrowing,

@@ -15,7 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// transactionOf makes a transaction of lines of words.
+// transactionOf builds a transaction from command lines.
 func transactionOf(t testing.TB, lines ...string) *command.Transaction {
 	tx := new(command.Transaction)
 	for _, line := range lines {
@@ -27,7 +27,7 @@ func transactionOf(t testing.TB, lines ...string) *command.Transaction {
 	return tx
 }
 
-// watchKeys does what WATCH does.
+// watchKeys simulates WATCH.
 func watchKeys(t testing.TB, c *command.Context, keys ...string) []command.Watched {
 	args := catalogtest.Args("ringkv.watch " + strings.Join(keys, " "))
 	call := command.NewCall(catalog.Commands.Lookup(args[0]), args, 2)
@@ -41,7 +41,7 @@ func watchKeys(t testing.TB, c *command.Context, keys ...string) []command.Watch
 	return out
 }
 
-// exec executes a transaction as a replica would and returns its reply.
+// execTransaction executes a transaction as a replica would and returns its reply.
 func execTransaction(t testing.TB, c *command.Context, tx *command.Transaction, watched []command.Watched) string {
 	spec, args := tx.Command(watched)
 	var r command.Reply
@@ -76,7 +76,7 @@ func TestWatchedKeysThatChangedStopATransaction(t *testing.T) {
 	for _, test := range []struct {
 		name          string
 		before, after []string
-		later         int64 // milliseconds that pass
+		later         int64 // elapsed milliseconds
 		stops         bool
 	}{
 		{name: "nothing happened", before: []string{"SET k v"}},
@@ -161,8 +161,7 @@ func TestATransactionNeedsOneSlot(t *testing.T) {
 	}
 }
 
-// What a newer version may have put into the log must stop a replica, not make it
-// different from others.
+// A transaction logged by a newer version must stop the replica rather than make it diverge.
 func TestATransactionThatThisVersionDoesNotKnowIsNotApplied(t *testing.T) {
 	good := func() [][]byte {
 		_, args := transactionOf(t, "SET k v").Command(nil)
@@ -200,8 +199,8 @@ func TestATransactionThatThisVersionDoesNotKnowIsNotApplied(t *testing.T) {
 	require.NotNil(t, catalog.Commands.Executable(good()))
 }
 
-// A transaction that cannot be applied would stop every replica of its partition. So
-// whatever a client may queue, sensible or not, makes one that can.
+// A transaction that cannot be applied would stop every replica of its partition, so anything that a client can queue,
+// valid or not, must be applicable.
 func TestWhateverIsQueuedCanBeApplied(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
@@ -263,7 +262,7 @@ func FuzzTransaction(f *testing.F) {
 	})
 }
 
-// bytesIn tells whether there is a command that may take half a gigabyte.
+// bytesIn reports whether program mentions one of the named commands, which may allocate half a gigabyte.
 func bytesIn(program []byte, names ...string) bool {
 	for _, n := range names {
 		if strings.Contains(strings.ToLower(string(program)), n) {

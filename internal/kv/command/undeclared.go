@@ -7,13 +7,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// Transaction locks are taken on keys, so a command that finds its keys only while it runs (a script, SORT with BY or GET,
-// FLUSHDB) cannot be checked against them beforehand. Three rules keep such a command serializable:
+// Transaction locks are taken on keys, so a command that discovers its keys only while it runs (a script, SORT with BY
+// or GET, FLUSHDB) cannot be checked against them in advance. Three rules keep such a command serializable:
 //
-//   - As a write, it waits at the leader until the partition has no lock at all (replica/parked.go). The leader decides
-//     this before the entry exists, so replicas of every version apply the same log with the same result.
+//   - A write waits at the leader until the partition has no locks at all. The leader decides this before the entry
+//     exists, so replicas of every version apply the same log with the same result.
 //   - As part of a cross-partition transaction, it locks its whole partition (Plan.lockUndeclared).
-//   - As a read, it runs at once, and is discarded and retried if it comes to a locked key (Context.Reaches).
+//   - A read runs immediately, and is discarded and retried if it encounters a locked key (Context.CanAccess).
 
 // UsesUndeclaredKeys reports whether a call may read or write keys that are not among its key arguments.
 func (s *Spec) UsesUndeclaredKeys(args [][]byte) bool {
@@ -43,8 +43,8 @@ func (p *Plan) lockUndeclared(commands []*Call) (added bool) {
 	return added
 }
 
-// blocksRead reports whether a read of key must wait for a transaction: one that may be committed in its deciding partition
-// while its writes are not yet applied in this one. The anchor of a single-partition database stands for all of its keys.
+// blocksRead reports whether a read of key must wait for a transaction that may have committed in its primary partition
+// but is not yet applied in this one. The anchor key of a single-partition database stands for all of its keys.
 func blocksRead(st *store.Store, partition uint32, key []byte) bool {
 	decidedElsewhere := func(document []byte) bool {
 		l, locked := ParseLock(document)

@@ -1,22 +1,22 @@
 package command
 
-// Witness hears when a call is executed.
+// Witness is notified when a call is executed.
 type Witness interface {
-	// Executed says which revisions the state of a partition had. A read that was tried again is heard of
-	// again, and then the last time counts. A call that came to its leader in another way may not be heard of.
-	// It must not block, and comes on any goroutine.
+	// Executed reports the revisions of the partition's state during the call. It is called again if a read is retried,
+	// and the last call counts. It may not be called for a call that reached its leader by another path. It must not
+	// block and may be called from any goroutine.
 	Executed(partition uint32, at Revisions)
 }
 
-// Revisions are those of a partition's state before a call, when it first read something, and after it. For a
-// read all are the same. A write that read nothing, or did so when all was written, has seen what it left.
+// Revisions holds the revision of a partition's state before a call, at its first read, and after it. For a read-only
+// call all three are equal. For a write that read nothing, or read only after its last change, Seen equals After.
 type Revisions struct{ Before, Seen, After uint64 }
 
-// Record is a Witness that keeps what it hears about a call for one partition. The call must be complete
-// before somebody looks.
+// Record is an Observer that stores the revisions of a single-partition call. Its fields may be read only after the
+// call is complete.
 type Record struct {
 	Revisions
-	Reads *ReadSet // nil: not wanted
+	Reads *ReadSet // nil if no read set is wanted
 }
 
 // ReadSet implements ReadSetWitness.
@@ -25,7 +25,7 @@ func (r *Record) ReadSet() *ReadSet { return r.Reads }
 // Executed implements Witness.
 func (r *Record) Executed(_ uint32, at Revisions) { r.Revisions = at }
 
-// noteRead hears of each command that is executed, also inside of others.
+// noteRead tracks the revision and the keys that commands read. It is called for every command, including nested ones.
 func (c *Context) noteRead(spec *Spec, args [][]byte) {
 	if spec.Flags&ReadOnly == 0 {
 		return
@@ -40,7 +40,7 @@ func (c *Context) noteRead(spec *Spec, args [][]byte) {
 	}
 }
 
-// Witnessed returns the revisions of a call that has just been executed, and of which the first is known.
+// Witnessed returns the revisions of the call that was just executed, given the revision before it.
 func (c *Context) Witnessed(before uint64) Revisions {
 	at := Revisions{Before: before, After: c.Store.Revision()}
 	if at.Seen = at.After; c.hasRead {

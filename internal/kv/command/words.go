@@ -1,9 +1,8 @@
 package command
 
-// SplitWords appends the words of a line to args, ported from sdssplitargs in
-// Redis's sds.c: words are separated by blanks; "..." knows \n \r \t \b \a \xHH and
-// \ before any character; '...' knows \'. It returns false when a quote is not
-// closed or something follows it. Words without quotes are not copied.
+// SplitWords appends the words of a line to args. It is ported from sdssplitargs in Redis's sds.c. Words are separated
+// by whitespace. Double quotes support \n \r \t \b \a \xHH and \ before any other character; single quotes support \'.
+// It returns false if a quote is unterminated or not followed by whitespace. Unquoted words alias line.
 func SplitWords(args [][]byte, line []byte) ([][]byte, bool) {
 	for {
 		for len(line) > 0 && isSpace(line[0]) {
@@ -30,7 +29,7 @@ func SplitWords(args [][]byte, line []byte) ([][]byte, bool) {
 	}
 }
 
-// quotedWord reads a word with quotes in it.
+// quotedWord parses a word that contains quotes.
 func quotedWord(line []byte) (word, rest []byte, ok bool) {
 	word = []byte{}
 	for i := 0; ; i++ {

@@ -8,8 +8,8 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// begin starts the move with its first step: an empty replica on the target. It
-// returns false when that cannot be done now.
+// tryStart plans the first step of the move, which creates an empty replica on the target node. It returns false if the
+// move cannot start now.
 func (mv *move) begin() bool {
 	if mv.config.Joint() || len(mv.config.Learners) > 0 {
 		return false
@@ -32,13 +32,13 @@ func (mv *move) begin() bool {
 		mv.p.wait("partition %d: the new replica on %s is delayed: the node is not responding", mv.partition, seat)
 		return false
 	case !mv.p.current(n) || !mv.p.current(mv.leader.node):
-		return false // the newest map is on its way to them
+		return false // they have not received the latest map yet
 	case n.status.Draining:
 		mv.p.wait("partition %d: the new replica on %s is delayed: the node is draining", mv.partition, seat)
 		return false
 	}
 	if mv.on(n) != nil {
-		return false // a former copy is deleted first, by proof: see planCleanups
+		return false // the old replica must be deleted first; see planCleanups
 	}
 	if problem := roomFor(n.status, mv.bytes()); problem != "" {
 		mv.p.block(ReasonNotEnoughRoom, "partition %d (%s) needs a replica on %s: %s", mv.partition, units.Bytes(mv.bytes()), seat, problem)
@@ -51,8 +51,7 @@ func (mv *move) begin() bool {
 	})
 }
 
-// target chooses the missing copy to make first: one whose node can take it now,
-// if there is one.
+// target picks the node for the next missing replica, preferring one that can accept it now.
 func (mv *move) target() cluster.NodeID {
 	for _, id := range mv.missing {
 		if n := mv.p.nodes[id]; n != nil && !n.status.Draining && !mv.p.replaced(id) {
@@ -62,9 +61,9 @@ func (mv *move) target() cluster.NodeID {
 	return mv.missing[0]
 }
 
-// makeWay removes a broken voter whose successor will be on the same node: a
-// node holds one replica of a partition. A broken copy protects nothing, so no
-// safety is given up, as long as the others are a good majority.
+// removeBrokenVoter removes a broken voter whose replacement goes on the same node, since a node holds at most one
+// replica of a partition. A broken replica protects no data, so this is safe as long as a majority of the other voters
+// is in sync.
 func (mv *move) makeWay(voter cluster.Replica) bool {
 	if reason := mv.unsafeToRemove(voter, mv.config.Voters); reason != "" {
 		mv.p.block(ReasonReplicaRefused, "partition %d: the replica on %s must be replaced (%s), but cannot be yet: %s",
@@ -76,8 +75,8 @@ func (mv *move) makeWay(voter cluster.Replica) bool {
 	return true
 }
 
-// notNow returns why no copy should be made at the moment: a move is not begun
-// when it could not be ended.
+// delayReason returns why the move should not start yet, or "". Unless it is urgent, a move starts only if it could
+// also finish.
 func (mv *move) notNow() string {
 	if mv.cause == CauseRepair || mv.cause == CauseReplication {
 		return ""
@@ -90,8 +89,7 @@ func (mv *move) notNow() string {
 	return ""
 }
 
-// addLearner makes the empty replica that waits on its node a member of the
-// group.
+// addLearner adds the empty replica that was created on the target node to the Raft group as a learner.
 func (mv *move) addLearner() {
 	for _, id := range mv.missing {
 		n := mv.p.nodes[id]

@@ -6,17 +6,17 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Nodes write only what all members can read. What that is stands in the map, and follows from
-// what the members say of themselves:
+// Nodes write only formats that every member can read. The map records the current format, which is derived from what
+// the members report:
 //
-//	all members answer, and the least of them can read more    the map's format rises
-//	a member does not answer, or can read less                 it stays as it is
-//	a node that can read less than the map's format            is not taken in
+//	all members respond and all support a newer format       the map's format is raised
+//	a member does not respond, or lacks the newer format     the format is unchanged
+//	a node does not support the map's format                 the node may not join
 //
-// It never falls, since what was written stays written. docs/inside/log-format.md has more.
+// The format is never lowered, because data may already be stored in it. See docs/inside/log-format.md.
 
-// followBuilds raises the format, and notes that there are users: who joins after that must not
-// let everybody in before it knows them.
+// updateFormat raises the map's format if possible. It also records that users exist, so that a node that joins later
+// does not accept unauthenticated clients before it has received the user list.
 func (p *planner) followBuilds(next *cluster.Map) {
 	if format := p.commonFormat(next); format > next.Format() {
 		next.BatchFormat = format
@@ -27,8 +27,8 @@ func (p *planner) followBuilds(next *cluster.Map) {
 	}
 }
 
-// commonFormat returns the highest format that all members of a map say they can read; 0 if one
-// of them does not answer, or knows none but the first.
+// commonFormat returns the highest format that all members of m can read. It returns 0 if a member does not respond or
+// supports only format 1.
 func (p *planner) commonFormat(m *cluster.Map) int {
 	common := 0
 	for _, member := range m.Members {
@@ -46,7 +46,7 @@ func (p *planner) commonFormat(m *cluster.Map) int {
 	return common
 }
 
-// isTooOld tells whether a node cannot become a member, and says so.
+// isTooOld reports whether n runs a version too old to join, and if so adds a Blocked entry.
 func (p *planner) isTooOld(n *node) bool {
 	if max(n.status.BatchFormat, 1) >= p.m.Format() {
 		return false
@@ -56,7 +56,8 @@ func (p *planner) isTooOld(n *node) bool {
 	return true
 }
 
-// knowDatabases tells whether all nodes of a first map put keys where it says, and if not, says who does not.
+// supportsDatabaseLayout reports whether all members of the initial map support its database layout. If not, it adds a
+// Blocked entry that names a member.
 func (p *planner) knowDatabases(first *cluster.Map) bool {
 	if first.Databases == ring.Spread {
 		return true

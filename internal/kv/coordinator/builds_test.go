@@ -16,8 +16,8 @@ func (w *world) savedMap() *cluster.Map {
 	return record.Map
 }
 
-// TestTheFormatRisesWhenAllMembersCanReadIt: in a rolling upgrade, with a node away, and never
-// back.
+// TestFormatRaisedWhenAllMembersSupportIt simulates a rolling upgrade. The format must not be raised while a node is
+// down, and must never be lowered.
 func TestTheFormatRisesWhenAllMembersCanReadIt(t *testing.T) {
 	w := newWorld(t, small())
 	w.want(3, seats(3)...)
@@ -76,7 +76,8 @@ func TestTheMapSaysForeverThatThereAreUsers(t *testing.T) {
 	require.True(t, w.savedMap().HasUsers)
 }
 
-// TestOldNodesDoNotBeginWithWholeDatabases: they would put keys elsewhere than the others.
+// TestOldNodesBlockSinglePartitionLayout checks that the cluster is not created with a node that would route keys
+// differently from the others.
 func TestOldNodesDoNotBeginWithWholeDatabases(t *testing.T) {
 	spec := small()
 	spec.Databases = ring.Whole

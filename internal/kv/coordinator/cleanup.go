@@ -7,8 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// planCleanups deletes the replicas that their groups do not have any more, each
-// by proof.
+// planCleanups deletes replicas that are no longer in their Raft groups. Each deletion requires a proof.
 func (p *planner) planCleanups() {
 	for i, g := range p.groups {
 		if g.config == nil {
@@ -16,7 +15,7 @@ func (p *planner) planCleanups() {
 		}
 		for _, r := range g.config.Outgoing {
 			if !slices.Contains(g.config.Voters, r) {
-				p.Remaining.Cleanups++ // it leaves the group right now, and is to be deleted then
+				p.Remaining.Cleanups++ // leaving the group now; will be deleted afterwards
 			}
 		}
 		for _, r := range g.reports {
@@ -39,8 +38,7 @@ func (p *planner) planCleanups() {
 	}
 }
 
-// awaited tells whether the replica is an empty one that the next step adds to
-// its group.
+// isPendingLearner reports whether r is an empty replica that the next step will add to its group.
 func (p *planner) awaited(mv *move, g *group, r report) bool {
 	if r.State != cluster.ReplicaEmpty || r.ID < g.config.NextReplicaID || mv == nil {
 		return false

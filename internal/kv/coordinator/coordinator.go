@@ -13,32 +13,31 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Config is what a Coordinator needs. Store and Dial are required.
+// Config configures a Coordinator. Store and Dial are required.
 type Config struct {
 	Store Store
-	// Dial returns the admin service at a seat. It is called for every call, so
-	// it must be cheap: it connects to nothing by itself.
+	// Dial returns an admin client for the node in a member slot. It is called before every request, so it must be
+	// cheap and must not open a connection.
 	Dial func(Seat) cluster.Admin
 	// Clock defaults to time.Now.
 	Clock func() time.Time
-	// Logger defaults to discarding.
+	// Logger defaults to a logger that discards its output.
 	Logger *slog.Logger
-	// HeartbeatInterval is how often Run asks all nodes; default 1 s.
+	// HeartbeatInterval is how often Run polls the nodes. The default is 1s.
 	HeartbeatInterval time.Duration
 	// CallTimeout bounds every call to a node; default 2 s.
 	CallTimeout time.Duration
-	// Pace is the time between passes while moves run; default 100 ms.
+	// PassInterval is the time between passes while moves are in progress. The default is 100ms.
 	Pace   time.Duration
 	Limits Limits
-	// NewClusterID defaults to cluster.NewClusterID; tests fix it.
+	// NewClusterID defaults to cluster.NewClusterID. Tests override it.
 	NewClusterID func() string
-	// Sequential makes a pass call one node after the other, in the order of the
-	// seats and of the plan; for tests that replay.
+	// Sequential makes a pass call nodes one at a time, in spec and plan order, so that tests are deterministic.
 	Sequential bool
 }
 
-// Coordinator observes, plans and makes the steps. Its methods are safe for
-// concurrent use; passes run one at a time.
+// Coordinator observes the nodes, plans steps and executes them. Its methods are safe for concurrent use; passes run
+// one at a time.
 type Coordinator struct {
 	config   Config
 	observer *observer
@@ -47,25 +46,25 @@ type Coordinator struct {
 	mu   sync.Mutex // guards spec
 	spec Spec
 
-	passMu sync.Mutex // one pass at a time; guards all below
+	passMu sync.Mutex // serializes passes; guards the fields below
 	hints  Hints
 	left   int // moves left after the last pass; negative before the first
-	// seen is what the last heartbeat saw, until a pass has used it. The pass that
-	// it calls for need not wait for a silent node once more.
+	// cached is the last heartbeat's observation, until a pass consumes it. It saves the pass that the heartbeat
+	// triggers from waiting for an unresponsive node a second time.
 	seen sighting
 
-	lastMu sync.Mutex // guards last
-	last   string     // fingerprint of what the last pass or heartbeat saw
+	lastMu sync.Mutex // guards lastFingerprint
+	last   string     // of the decision of the last pass or heartbeat
 }
 
-// sighting is an observation that was made for a spec, and when it was complete.
+// cachedObservation is an observation, the spec it was made for, and the time it completed.
 type sighting struct {
 	spec        Spec
 	observation Observation
 	at          time.Time
 }
 
-// New returns a coordinator that wants nothing yet: SetSpec says what.
+// New returns a coordinator with an empty spec. Call SetSpec to set the desired state.
 func New(config Config) *Coordinator {
 	config.HeartbeatInterval = cmp.Or(config.HeartbeatInterval, time.Second)
 	config.CallTimeout = cmp.Or(config.CallTimeout, 2*time.Second)
@@ -88,7 +87,7 @@ func New(config Config) *Coordinator {
 	}
 }
 
-// SetSpec says what is wanted from the next pass on.
+// SetSpec sets the desired state, starting with the next pass.
 func (c *Coordinator) SetSpec(s Spec) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -102,13 +101,12 @@ func (c *Coordinator) currentSpec() Spec {
 	return c.spec
 }
 
-// Changed receives when a heartbeat of Run saw something that calls for a Tick.
-// It holds at most one signal.
+// Changed returns a channel that is signaled when a heartbeat finds that a Tick is needed. It buffers at most one
+// signal.
 func (c *Coordinator) Changed() <-chan struct{} { return c.changed }
 
-// Run asks all nodes every HeartbeatInterval, until ctx ends, and signals
-// Changed when something is new or there is something to do. It changes
-// nothing: that is left to Tick.
+// Run polls all nodes every HeartbeatInterval until ctx is done, and signals Changed when the cluster's state has
+// changed or there is work to do. It never modifies the cluster; only Tick does.
 func (c *Coordinator) Run(ctx context.Context) {
 	ticker := time.NewTicker(c.config.HeartbeatInterval)
 	defer ticker.Stop()
@@ -129,7 +127,7 @@ func (c *Coordinator) heartbeat(ctx context.Context) {
 	}
 	record, err := c.config.Store.Load(ctx)
 	if err != nil {
-		return // Tick says so
+		return // Tick reports the error
 	}
 	c.passMu.Lock()
 	in := c.input(spec, record, c.observer.observe(ctx, spec.Seats))
@@ -144,8 +142,8 @@ func (c *Coordinator) heartbeat(ctx context.Context) {
 	}
 }
 
-// observe asks all nodes, or takes what a heartbeat has just seen, unless something else is wanted since: whoever changes the
-// spec may know of more by then. The caller holds passMu.
+// observe polls all nodes, or reuses a recent heartbeat's observation. The observation is not reused if the spec has
+// changed since, because the new spec may be based on newer information. The caller must hold passMu.
 func (c *Coordinator) observe(ctx context.Context, spec Spec) Observation {
 	last := c.seen
 	c.seen = sighting{}
@@ -155,7 +153,7 @@ func (c *Coordinator) observe(ctx context.Context, spec Spec) Observation {
 	return c.observer.observe(ctx, spec.Seats)
 }
 
-// input is what Plan looks at. The caller holds passMu.
+// input builds the Input for Plan. The caller must hold passMu.
 func (c *Coordinator) input(spec Spec, record *Record, observation Observation) Input {
 	return Input{
 		Spec: spec, Record: record, Observation: observation, Now: c.config.Clock(),
@@ -163,8 +161,7 @@ func (c *Coordinator) input(spec Spec, record *Record, observation Observation) 
 	}
 }
 
-// Plan observes and returns what Tick would do now, without doing anything: a
-// preview.
+// Plan polls the nodes and returns what Tick would do now, without doing it.
 func (c *Coordinator) Plan(ctx context.Context) (Decision, error) {
 	record, err := c.config.Store.Load(ctx)
 	if err != nil {
@@ -176,12 +173,11 @@ func (c *Coordinator) Plan(ctx context.Context) (Decision, error) {
 	return Plan(c.input(spec, record, c.observer.observe(ctx, spec.Seats))), nil
 }
 
-// Tick makes one pass: it asks all nodes, plans, saves the record if the map
-// changes, and does the steps. It takes a few calls' time at most, and can be
-// interrupted anywhere.
+// Tick runs one pass: it polls all nodes, plans, saves the record if the map changed, and executes the steps. It takes
+// at most a few call timeouts and is safe to interrupt at any point.
 //
-// The error is about the pass as a whole: the store failed, or ctx ended. What
-// single nodes refused is in Result.Done.
+// An error means that the whole pass failed, because the store failed or ctx is done. Errors from individual steps are
+// in Result.Done.
 func (c *Coordinator) Tick(ctx context.Context) (Result, error) {
 	c.passMu.Lock()
 	defer c.passMu.Unlock()
@@ -206,16 +202,16 @@ func (c *Coordinator) Tick(ctx context.Context) (Result, error) {
 	}
 	result.Done = c.execute(ctx, in, d.Steps)
 	result.RequeueAfter = c.requeueAfter(d)
-	c.isNews(d) // what this pass saw is no news to the next heartbeat
+	c.isNews(d) // update the fingerprint, so the next heartbeat does not signal the same state
 	c.log(result)
 	return result, ctx.Err()
 }
 
-// settleRecord plans, and saves and plans again as long as the record has to
-// change first. in.Record is the saved one afterwards.
+// planAndSaveRecord plans, and saves the record and plans again for as long as the plan changes the record. On return,
+// in.Record is the saved record.
 func (c *Coordinator) settleRecord(ctx context.Context, in *Input) (Decision, []Event, error) {
 	var events []Event
-	for range 4 { // create, publish; or a change, then its consequences
+	for range 4 { // enough for create and publish, or for a change and its consequences
 		d := Plan(*in)
 		events = append(events, d.Events...)
 		if d.NextMap == nil && !d.MarkInitialized {
@@ -236,7 +232,7 @@ func (c *Coordinator) settleRecord(ctx context.Context, in *Input) (Decision, []
 	return Decision{}, events, errors.New("the plan keeps changing the cluster map: this is a bug")
 }
 
-// keepAccount saves the account of the rebalance when it begins, grows or ends.
+// saveRebalance saves the rebalance totals when a rebalance starts, grows or ends.
 func (c *Coordinator) keepAccount(ctx context.Context, record *Record, account *Rebalance) error {
 	was := record.Rebalance
 	if was == nil && account == nil || was != nil && account != nil && *was == *account {
@@ -263,7 +259,7 @@ func (c *Coordinator) result(in Input, d Decision, events []Event) Result {
 	return r
 }
 
-// requeueAfter is when to look again without being woken.
+// requeueAfter returns the delay until the next pass, or 0 to wait for a change.
 func (c *Coordinator) requeueAfter(d Decision) time.Duration {
 	switch {
 	case d.Converged && len(d.Steps) == 0:

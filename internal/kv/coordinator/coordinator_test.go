@@ -14,9 +14,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator/coordtest"
 )
 
-// TestACrashAfterAnyStepChangesNothingInTheEnd is invariant I7, step by step:
-// the same change of size, once for every change that the coordinator makes on
-// the way, dying before it and dying after it.
+// TestConvergesAfterCrashAtAnyStep checks invariant I7. It repeats one scaling scenario, crashing the coordinator just
+// before and just after each change that it makes.
 func TestACrashAfterAnyStepChangesNothingInTheEnd(t *testing.T) {
 	run := func(t *testing.T, crashAt int, before bool) (crashed bool) {
 		w := newWorld(t, small())
@@ -40,14 +39,14 @@ func TestACrashAfterAnyStepChangesNothingInTheEnd(t *testing.T) {
 	}
 }
 
-// TestNothingMovesWhenTheCoordinatorReturns is invariant I6: nodes stop and
-// start, leaders change, and a coordinator that was away finds nothing to do.
+// TestCoordinatorRestartMovesNothing checks invariant I6. Nodes restart and leaders change while no coordinator runs,
+// and the next coordinator moves no data.
 func TestNothingMovesWhenTheCoordinatorReturns(t *testing.T) {
 	w := newWorld(t, small())
 	w.want(3, seats(4)...)
 	w.settle(500)
 	for range 40 {
-		w.pass() // leaders are balanced
+		w.pass() // let leadership balance
 	}
 	for _, seat := range []string{"n1", "n3"} {
 		w.c.Stop(seat)
@@ -71,7 +70,7 @@ func TestNothingMovesWhenTheCoordinatorReturns(t *testing.T) {
 	require.Equal(t, saves, w.store.Saves())
 }
 
-// TestAMissingNodeIsWaitedFor: silence alone never moves data, however long.
+// TestUnresponsiveNodeCausesNoMoves checks that an outage alone never moves data, however long it lasts.
 func TestAMissingNodeIsWaitedFor(t *testing.T) {
 	w := newWorld(t, small())
 	w.want(3, seats(4)...)
@@ -152,7 +151,7 @@ func TestHeartbeatsWakeOnlyWhenSomethingChanged(t *testing.T) {
 	done := make(chan struct{})
 	go func() { defer close(done); co.Run(ctx) }()
 
-	// The loop of a local cluster: heartbeats alone drive it to its end.
+	// Run the loop of a local cluster, which ticks only when a heartbeat signals.
 	wait := func(what string, ok func(coordinator.Result) bool) {
 		deadline := time.After(20 * time.Second)
 		for {
@@ -170,7 +169,7 @@ func TestHeartbeatsWakeOnlyWhenSomethingChanged(t *testing.T) {
 	}
 	wait("to converge", func(r coordinator.Result) bool { return r.Converged })
 	quiet := 0
-	for quiet < 20 { // heartbeats of a cluster at rest
+	for quiet < 20 { // wait until heartbeats stop signaling
 		select {
 		case <-co.Changed():
 			_, err := co.Tick(ctx)
@@ -188,7 +187,8 @@ func TestHeartbeatsWakeOnlyWhenSomethingChanged(t *testing.T) {
 	<-done
 }
 
-// A cluster was stopped with a broken copy, by what had been seen before anybody asked for that.
+// A changed spec must not be planned with an observation made before the change. Otherwise a cluster with a newly
+// broken replica could be reported as safe to stop.
 func TestANewWishIsDecidedByWhatIsSeenAfterIt(t *testing.T) {
 	for _, isNew := range []bool{false, true} {
 		w := newWorld(t, small())

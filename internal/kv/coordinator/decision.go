@@ -7,77 +7,73 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Answer is what one seat said when it was asked.
+// Probe is the result of one status request to a member slot.
 type Answer struct {
-	Status *cluster.NodeStatus // nil when it did not answer
+	Status *cluster.NodeStatus // nil if the node did not respond
 	Err    error
-	// At is when the question was sent: the status is at least as new.
+	// At is when the request was sent, so Status is at least that recent.
 	At time.Time
-	// UpSince is since when the same process has answered without a break, as
-	// far as this coordinator saw; zero when it does not answer.
+	// UpSince is the time since which this coordinator has seen the same process respond without interruption. It is
+	// zero if the node is down.
 	UpSince time.Time
-	// AwaySince is since when it has not answered, as far as this coordinator
-	// saw; zero when it answers. A new coordinator begins to count anew.
+	// DownSince is the time since which this coordinator has had no response. It is zero if the node is up. A new
+	// coordinator restarts the count.
 	AwaySince time.Time
 }
 
-// Observation is the answers by seat name. A seat that is not in it is unknown.
+// Observation maps member slot names to probes. The state of a slot without an entry is unknown.
 type Observation map[string]Answer
 
-// Input is all that Plan looks at.
+// Input is everything that Plan depends on.
 type Input struct {
 	Spec        Spec
 	Record      *Record // nil means none yet
 	Observation Observation
 	Now         time.Time
-	// NewClusterID names the cluster if Plan creates one.
+	// NewClusterID is the ID to use if Plan creates the cluster.
 	NewClusterID string
-	// Hints make plans better, never safer; all may be nil.
+	// Hints improve plans but are not needed for safety. Its maps may be nil.
 	Hints Hints
-	// Limits of what counts as fresh, caught up and calm; zero values mean the
-	// defaults.
+	// Limits holds the planner's thresholds. Zero values select the defaults.
 	Limits Limits
 }
 
-// Hints are what a coordinator remembers between passes. Losing them costs time
-// at most.
+// Hints is the state that a coordinator keeps in memory between passes. Losing it can only slow progress.
 type Hints struct {
-	// Transferred is when the leader of a partition was last moved for balance.
+	// Transferred records when each partition's leadership was last transferred for balancing.
 	Transferred map[uint32]time.Time
-	// MinReplicaID is the smallest replica ID to try for a partition, after a
-	// node refused a smaller one as used.
+	// MinReplicaID is the smallest replica ID to try for a partition, after a node rejected a smaller one as already
+	// used.
 	MinReplicaID map[uint32]uint64
 }
 
 // Limits are the thresholds of a plan.
 type Limits struct {
-	// FreshFor is how old an answer may be to count as evidence.
+	// FreshFor is the maximum age of a probe that counts as evidence.
 	FreshFor time.Duration
-	// CatchUpLag is how many log entries a replica may be behind its leader to
-	// count as caught up. Under load the last few are always on their way.
+	// CatchUpLag is how many log entries a replica may lag its leader and still count as caught up. Under load, the
+	// last few entries are always in flight.
 	CatchUpLag uint64
-	// LeaderCalm is how long all nodes must have been up before leaders are
-	// moved for balance.
+	// LeaderBalanceDelay is how long all nodes must have been up before leadership is rebalanced.
 	LeaderCalm time.Duration
-	// TransferPause is how long a partition's leader is left alone after such a
-	// move.
+	// TransferCooldown is the minimum time between balancing transfers of one partition's leadership.
 	TransferPause time.Duration
-	// MaxTransfers bounds the leaders moved for balance in one pass.
+	// MaxTransfers limits the balancing transfers in one pass.
 	MaxTransfers int
-	// LargePartition is how many bytes of keys and values a partition may have before it is split.
+	// LargePartition is the size of keys and values, in bytes, above which a partition is split.
 	LargePartition uint64
-	// Undivided: no partition is split, whatever its size.
+	// DisableSplits prevents all splits, regardless of size.
 	Undivided bool
 }
 
-// Defaults of Limits.
+// Default values for Limits.
 const (
 	DefaultFreshFor      = 10 * time.Second
 	DefaultCatchUpLag    = 256
 	DefaultLeaderCalm    = 5 * time.Second
 	DefaultTransferPause = 30 * time.Second
 	DefaultMaxTransfers  = 8
-	// DefaultLargePartition is what a snapshot brings to another node in seconds.
+	// DefaultLargePartition is small enough to send as a snapshot within seconds.
 	DefaultLargePartition = 1 << 30
 )
 
@@ -91,154 +87,149 @@ func (l Limits) withDefaults() Limits {
 	return l
 }
 
-// Decision is what Plan makes of an Input.
+// Decision is the output of Plan.
 type Decision struct {
 	// NextMap, if not nil, must be saved in the record before anything else is
 	// done; then plan again. Steps is empty.
 	NextMap *cluster.Map
-	// SplitFor says why NextMap splits partitions.
+	// SplitFor lists the reasons for the splits that NextMap adds.
 	SplitFor []string
-	// MarkInitialized is true when all first members have confirmed the first
-	// map: save it in the record, then plan again. Steps is empty.
+	// MarkInitialized is true when all initial members have confirmed the initial map. The caller must save it in the
+	// record and plan again. Steps is empty.
 	MarkInitialized bool
-	// Steps can be done in any order; at most one per partition, besides maps.
+	// Steps may be executed in any order. Apart from map updates, there is at most one per partition.
 	Steps []Step
-	// Notes say for people what is done and waited for, and why.
+	// Notes are human-readable explanations of work in progress and of delays.
 	Notes []string
-	// Events are the turning points of the story that NextMap stands for.
+	// Events describe the changes that NextMap makes.
 	Events []Event
-	// Blocked says what stands in the way of the wish; nothing when all goes
-	// its way.
+	// Blocked lists the obstacles to reaching the desired state, if any.
 	Blocked []Blocked
-	// Removable are the unwanted seats that may go, with their proof.
+	// Removable lists the unwanted member slots that are safe to remove, with proof.
 	Removable []Removal
-	// Kept are the unwanted seats that may not go yet: Proof holds the checks,
-	// the failed ones say why.
+	// Kept lists the unwanted member slots that are not yet safe to remove. The failed checks in Proof explain why.
 	Kept []Removal
-	// Replacements are the seats whose volume should be replaced. It may when the
-	// proof holds; the failed checks say what it waits for.
+	// Replacements lists the member slots whose volumes are to be replaced. A volume may be replaced once its proof
+	// holds; failed checks explain the delay.
 	Replacements []Removal
-	// Remaining is what is left to do.
+	// Remaining is the outstanding work.
 	Remaining Remaining
-	// Health is how the groups are.
+	// Health summarizes the state of the Raft groups.
 	Health Health
-	// Converged is true when the map, every node and every group are as wanted,
-	// on fresh evidence from all of them. Where leaders sit does not count.
+	// Converged is true when fresh probes of all nodes show that the map, every node and every group match the spec.
+	// Leader placement is ignored.
 	Converged bool
-	// Members are all members of the map and all seats, for status.
+	// Members has the status of every member of the map and every member slot.
 	Members []MemberStatus
 }
 
-// Reason is a word for programs, in the form of Kubernetes condition reasons.
+// Reason is a machine-readable cause, formatted like a Kubernetes condition reason.
 type Reason string
 
-// The reasons of Blocked.
+// Values of Blocked.Reason.
 const (
-	ReasonInvalidSpec      Reason = "InvalidSpec"      // the wish contradicts itself
-	ReasonPartitionsFixed  Reason = "PartitionsFixed"  // nodes that cannot split partitions are asked for another number
-	ReasonTooFewNodes      Reason = "TooFewNodes"      // fewer nodes wanted than copies
-	ReasonWaitingForNodes  Reason = "WaitingForNodes"  // wanted seats have not answered yet
-	ReasonNotEnoughRoom    Reason = "NotEnoughRoom"    // disk or memory of the nodes that would take the data
-	ReasonDataLost         Reason = "DataLost"         // the only copies are gone
-	ReasonQuorumLost       Reason = "QuorumLost"       // a majority of a group is gone for good
-	ReasonUnavailable      Reason = "Unavailable"      // groups without a leader right now
-	ReasonNodeUnknown      Reason = "NodeUnknown"      // a node does not answer, or cannot be believed
-	ReasonForeignData      Reason = "ForeignData"      // a node belongs to another cluster, or has data before there is one
-	ReasonStaleRecord      Reason = "StaleRecord"      // nodes know a newer map than the record
-	ReasonBuildTooOld      Reason = "BuildTooOld"      // a node cannot read what the others write
-	ReasonWaiting          Reason = "Waiting"          // moves wait for a node or a copy that is not in order
+	ReasonInvalidSpec      Reason = "InvalidSpec"      // the spec fails validation
+	ReasonPartitionsFixed  Reason = "PartitionsFixed"  // more partitions requested, but the nodes cannot split
+	ReasonTooFewNodes      Reason = "TooFewNodes"      // fewer nodes requested than the replication factor
+	ReasonWaitingForNodes  Reason = "WaitingForNodes"  // requested nodes have not responded yet
+	ReasonNotEnoughRoom    Reason = "NotEnoughRoom"    // the receiving nodes lack disk space or memory
+	ReasonDataLost         Reason = "DataLost"         // all replicas of a partition are lost
+	ReasonQuorumLost       Reason = "QuorumLost"       // a majority of a group is permanently lost
+	ReasonUnavailable      Reason = "Unavailable"      // some groups currently have no leader
+	ReasonNodeUnknown      Reason = "NodeUnknown"      // a node does not respond, or its status is invalid
+	ReasonForeignData      Reason = "ForeignData"      // a node belongs to another cluster, or to one with no record
+	ReasonStaleRecord      Reason = "StaleRecord"      // a node has a newer map than the record
+	ReasonBuildTooOld      Reason = "BuildTooOld"      // a node cannot read the cluster's format
+	ReasonWaiting          Reason = "Waiting"          // moves are waiting for an unhealthy node or replica
 	ReasonPaused           Reason = "Paused"           // moves are paused
 	ReasonReplicaRefused   Reason = "ReplicaRefused"   // a damaged replica cannot be replaced yet
-	ReasonRestoring        Reason = "Restoring"        // the nodes load a backup; what keeps them from it has a cluster.BackupReason
-	ReasonCopiesDiffer     Reason = "CopiesDiffer"     // nodes have restored one partition in two ways
+	ReasonRestoring        Reason = "Restoring"        // a backup is being restored; failures use a cluster.BackupReason
+	ReasonCopiesDiffer     Reason = "CopiesDiffer"     // restored replicas of a partition differ
 	ReasonRecordUnreadable Reason = "RecordUnreadable" // the store failed (only from Tick)
 )
 
-// Blocked is something that stands in the way, for a condition.
+// Blocked is an obstacle to reaching the desired state, suitable for a status condition.
 type Blocked struct {
 	Reason  Reason
 	Message string
 }
 
-// Event is a turning point, for an event or a log line.
+// Event is a notable change, suitable for a Kubernetes event or a log line.
 type Event struct {
-	Reason  string // ClusterCreated, MemberJoined, MemberLeaving, MemberBack, MemberLost, MemberRemoved, PartitionSplit, SettingsChanged ...
+	Reason  string // such as ClusterCreated, MemberJoined, MemberLost or PartitionSplit
 	Message string
 }
 
-// Cause says why a copy is made.
+// Cause is the reason for creating a replica.
 type Cause string
 
-// The causes, by falling urgency.
+// Causes, from most to least urgent.
 const (
-	CauseRepair      Cause = "Repair"      // a copy is lost or damaged
+	CauseRepair      Cause = "Repair"      // a replica is lost or damaged
 	CauseReplication Cause = "Replication" // the replication factor was raised
-	CauseScaleIn     Cause = "ScaleIn"     // a node leaves
+	CauseScaleIn     Cause = "ScaleIn"     // a node is leaving
 	CauseBalance     Cause = "Balance"     // nodes joined, or zones changed
 )
 
-// Remaining is what is left to do.
+// Remaining counts the outstanding work.
 type Remaining struct {
-	Moves   int    // copies to be made
-	Bytes   uint64 // of keys and values in them, as far as known
+	Moves   int    // replicas to create
+	Bytes   uint64 // known size of their keys and values
 	ByCause map[Cause]int
-	Active  int // copies under way
+	Active  int // moves in progress
 	Splits  int // partitions to be split; more may follow
-	// Splitting says so in a sentence, and why; empty if there are none.
+	// Splitting describes the outstanding splits and their reason. It is empty if there are none.
 	Splitting string
-	// Cleanups are replicas that are too many: to be taken out of groups or
-	// deleted from nodes.
+	// Cleanups counts surplus replicas that must be removed from their groups or deleted from nodes.
 	Cleanups int
 }
 
-// Health counts partitions.
+// Health counts partitions by state.
 type Health struct {
 	Partitions int
-	// Available have a leader that a quorum follows.
+	// Available counts partitions whose leader has a quorum.
 	Available int
-	// Full have besides that their full number of voters, all answering and
-	// caught up, and no change under way.
+	// Full counts available partitions that have all their voters, each responding and caught up, and no membership
+	// change in progress.
 	Full int
-	// Lacking is, by seat, how many partitions cannot count on their copy there:
-	// its node does not answer, or it is behind, damaged or lost.
+	// Lacking counts, by member slot, the unhealthy replicas: those that are unreachable, lagging, damaged or lost.
 	Lacking map[string]int
-	// Leaders is the number of partitions led by seat name.
+	// Leaders counts the partitions led, by member slot.
 	Leaders map[string]int
 }
 
-// AllAvailable tells whether every partition has a leader that a quorum follows.
+// AllAvailable reports whether every partition has a leader with a quorum.
 func (h Health) AllAvailable() bool { return h.Partitions > 0 && h.Available == h.Partitions }
 
-// AllFull tells whether every partition has its full set of caught-up voters: a
-// node may be restarted.
+// AllFull reports whether every partition has its full set of caught-up voters, so that a node may be restarted.
 func (h Health) AllFull() bool { return h.Partitions > 0 && h.Full == h.Partitions }
 
-// Whole tells whether every copy of every partition is known to be good: one node
-// may be stopped, or one volume lost, without harm.
+// FullyRedundant reports whether every replica of every partition is known to be in sync, so that one node can be
+// stopped or one volume lost without harm.
 func (h Health) Whole() bool { return h.AllFull() && len(h.Lacking) == 0 }
 
-// MemberStatus is one member or seat, for status.
+// MemberStatus is the status of one member or member slot.
 type MemberStatus struct {
-	Name  string              // the seat
-	Node  cluster.NodeID      // empty for a seat whose node never answered
+	Name  string              // name of the member slot
+	Node  cluster.NodeID      // empty if the slot's node never responded
 	State cluster.MemberState // empty for a node that is not in the map
 	Zone  string
-	Up    bool // it answered freshly and can be believed
-	// Problem says why it does not count as up; empty if it does.
+	Up    bool // the node returned a fresh, valid status
+	// Problem explains why Up is false. It is empty otherwise.
 	Problem  string
-	Since    time.Time // up or away since then, as far as this coordinator saw
-	Version  string    // of the kvnode build
-	Epoch    uint64    // of the map that it holds
+	Since    time.Time // when this coordinator saw the node go up or down
+	Version  string    // kvnode version
+	Epoch    uint64    // epoch of the node's map
 	Replicas int
 	Leaders  int
 	Keys     uint64
-	Bytes    uint64 // of keys and values
+	Bytes    uint64 // size of keys and values
 	DiskFree uint64
 	Draining bool
 	Problems []string // as the node reports them
 }
 
-// Removal is an unwanted seat and the proof that it may go.
+// Removal is a member slot and the proof that it, or its volume, is safe to remove.
 type Removal struct {
 	Seat  string
 	Node  cluster.NodeID // the identity that the proof is about; empty if unknown

@@ -12,14 +12,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// A scene is a moment in which the coordinator would remove something.
+// removalScenario is a state in which the coordinator would remove something.
 type scene struct {
 	name string
-	// build returns the input, and the partition and seat that are about to lose
-	// something.
+	// build returns the input, and the partition and member slot affected by the removal.
 	build func(t *testing.T) (in coordinator.Input, partition uint32, seat string)
-	// removes tells whether the decision removes something of the seat; of any
-	// seat if it is empty.
+	// removes reports whether the decision removes something from the member slot, or from any slot if the name is
+	// empty.
 	removes func(in coordinator.Input, d coordinator.Decision, seat string) bool
 }
 
@@ -88,8 +87,8 @@ var scenes = []scene{
 	},
 }
 
-// scaledIn returns six nodes of which four are wanted: one more than copies, so
-// that no other check hides what a silent node does.
+// scaledIn returns a cluster that is scaling from six nodes to four. Four is one more than the replication factor, so
+// that no other check masks the effect of an unresponsive node.
 func scaledIn(t *testing.T) *world {
 	spec := small()
 	spec.MaxConcurrentMoves = 1
@@ -100,7 +99,7 @@ func scaledIn(t *testing.T) *world {
 	return w
 }
 
-// input is what a pass would look at now.
+// input returns the Input that a pass would use now.
 func (w *world) input() coordinator.Input {
 	record, err := w.store.Load(w.t.Context())
 	require.NoError(w.t, err)
@@ -113,15 +112,15 @@ func (w *world) input() coordinator.Input {
 	return in
 }
 
-// passKeepingSeats passes without deleting what may go.
+// passKeepingSlots runs a pass without deleting removable member slots.
 func (w *world) passKeepingSeats() {
 	_, err := w.co.Tick(w.t.Context())
 	require.NoError(w.t, err)
 	w.c.Step()
 }
 
-// TestDoubtfulEvidenceRemovesNothing spoils one answer in every way it can be
-// unknown, partial, stale or contradictory, in every scene.
+// TestUnreliableEvidenceRemovesNothing makes the evidence in each scenario missing, partial, stale or contradictory,
+// and checks that the removal does not happen.
 func TestDoubtfulEvidenceRemovesNothing(t *testing.T) {
 	for _, scene := range scenes {
 		t.Run(scene.name, func(t *testing.T) {
@@ -166,7 +165,7 @@ func TestDoubtfulEvidenceRemovesNothing(t *testing.T) {
 	}
 }
 
-// aboutTheNode spoils the answer of the node that would lose something.
+// probeMutations invalidate the probe of the node affected by the removal.
 var aboutTheNode = map[string]func(in *coordinator.Input, a *coordinator.Answer){
 	"not asked":               func(_ *coordinator.Input, a *coordinator.Answer) { *a = coordinator.Answer{} },
 	"error":                   func(_ *coordinator.Input, a *coordinator.Answer) { a.Err = errors.New("timeout") },
@@ -194,7 +193,7 @@ var aboutTheNode = map[string]func(in *coordinator.Input, a *coordinator.Answer)
 	},
 }
 
-// aboutThePartition spoils what is known of one partition.
+// partitionMutations invalidate the evidence about one partition.
 var aboutThePartition = map[string]func(t *testing.T, in *coordinator.Input, partition uint32, seat string){
 	"its leader does not answer": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
 		seat, _ := leader(t, in, p)
@@ -278,8 +277,7 @@ var aboutThePartition = map[string]func(t *testing.T, in *coordinator.Input, par
 	},
 }
 
-// aboutTheNodeInAPartition spoils what a partition says of the node that would
-// lose something.
+// membershipMutations make a partition's configuration include the node affected by the removal.
 var aboutTheNodeInAPartition = map[string]func(t *testing.T, in *coordinator.Input, partition uint32, seat string){
 	"the node among its learners": func(t *testing.T, in *coordinator.Input, p uint32, seat string) {
 		_, l := leader(t, in, p)
@@ -292,8 +290,7 @@ var aboutTheNodeInAPartition = map[string]func(t *testing.T, in *coordinator.Inp
 	},
 }
 
-// formerCopies are replicas on the node that its groups do not have, and that
-// must stay all the same.
+// unsafeOrphans are replicas that are not in their group's configuration but must not be deleted.
 var formerCopies = map[string]func(l *cluster.ReplicaStatus, r *cluster.ReplicaStatus){
 	"that knows a later configuration": func(l, r *cluster.ReplicaStatus) {
 		r.Config = l.Config
@@ -338,7 +335,7 @@ func TestFormerCopiesStayUntilTheProofHolds(t *testing.T) {
 	}
 }
 
-// aboutTheRecord spoils what the coordinator itself knows.
+// recordMutations invalidate the coordinator's own state.
 var aboutTheRecord = map[string]func(in *coordinator.Input){
 	"an older map than the nodes have": func(in *coordinator.Input) { in.Record.Map.Revision-- },
 	"an older epoch":                   func(in *coordinator.Input) { in.Record.Map.Epoch-- },
@@ -351,8 +348,8 @@ var aboutTheRecord = map[string]func(in *coordinator.Input){
 	"no seats":                         func(in *coordinator.Input) { in.Spec.Seats = nil },
 }
 
-// TestANodeThatStillHoldsSomethingStays: also when no group counts on it, as with a
-// replica that was made and never added.
+// TestNodeWithReplicasIsNotRemoved covers a replica that no group depends on, such as one that was created but never
+// added.
 func TestANodeThatStillHoldsSomethingStays(t *testing.T) {
 	for _, scene := range scenes[:2] {
 		t.Run(scene.name, func(t *testing.T) {

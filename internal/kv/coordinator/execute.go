@@ -11,9 +11,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// execute does the steps: those of one node one after the other, those of
-// different nodes at once. A failed step stops nothing: the next pass looks
-// again. The results come in the order of the steps.
+// execute runs the steps, sequentially for each node and concurrently across nodes, and returns the results in step
+// order. A failed step does not stop the others; the next pass plans again.
 func (c *Coordinator) execute(ctx context.Context, in Input, steps []Step) []StepResult {
 	results := make([]StepResult, len(steps))
 	byLane := map[string][]int{}
@@ -56,19 +55,18 @@ func (c *Coordinator) call(ctx context.Context, seat Seat, s Step) error {
 	return s.Do(ctx, c.config.Dial(seat))
 }
 
-// learn keeps the hints for later plans.
+// updateHints records the outcome of a step for later plans.
 func (c *Coordinator) learn(in Input, r StepResult) {
 	switch s := r.Step; {
 	case s.Balance && r.Err == nil:
 		c.hints.Transferred[s.Leader.Partition] = in.Now
 	case s.Create != nil && (errors.Is(r.Err, cluster.ErrConflict) || errors.Is(r.Err, cluster.ErrInvalid)):
-		// The node knows this ID as used: it was given out and taken back before.
+		// The node has seen this ID before: it was assigned to a replica that was later removed.
 		c.hints.MinReplicaID[s.Create.Partition] = s.Create.ID + 1
 	}
 }
 
-// isNews remembers what a decision is about and tells whether it differs from
-// what was last seen, or asks for something to be done.
+// needsTick records the fingerprint of d and reports whether it changed or d has work to do.
 func (c *Coordinator) isNews(d Decision) bool {
 	f := fingerprint(d)
 	c.lastMu.Lock()
@@ -78,8 +76,7 @@ func (c *Coordinator) isNews(d Decision) bool {
 	return news
 }
 
-// fingerprint is all of a decision that a status page shows and that does not
-// change by itself.
+// fingerprint encodes the parts of d that appear in status, except for values that change continuously.
 func fingerprint(d Decision) string {
 	var b strings.Builder
 	fmt.Fprint(&b, d.Converged, d.Blocked, d.Remaining.Moves, d.Remaining.Active, d.Remaining.Cleanups, d.Remaining.Splits, d.Health)

@@ -2,5 +2,5 @@ package coordinator
 
 import "context"
 
-// Heartbeat is one round of Run.
+// Heartbeat runs one iteration of Run.
 func (c *Coordinator) Heartbeat(ctx context.Context) { c.heartbeat(ctx) }

@@ -20,12 +20,12 @@ type FileStore struct {
 	mu   sync.Mutex
 }
 
-// NewFileStore returns a store in the file path, whose folder must exist.
+// NewFileStore returns a store backed by the file at path. The parent directory must exist.
 func NewFileStore(path string) *FileStore { return &FileStore{path: path} }
 
 // fileRecord is the content of the file.
 type fileRecord struct {
-	Format  int     `json:"format"` // 1
+	Format  int     `json:"format"` // always fileFormat
 	Version uint64  `json:"version"`
 	Record  *Record `json:"record"`
 }
@@ -85,14 +85,13 @@ func (s *FileStore) Save(_ context.Context, r *Record) error {
 	return nil
 }
 
-// replaceFile puts b in place of the file at path: after a crash there is the
-// old or the new content, and after it returned the new one.
+// replaceFile atomically and durably replaces the contents of the file at path with b.
 func replaceFile(path string, b []byte) error {
 	temp, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
 	if err != nil {
 		return err
 	}
-	defer os.Remove(temp.Name()) // gone already when all went well
+	defer os.Remove(temp.Name()) // no-op after a successful rename
 	if _, err := temp.Write(b); err != nil {
 		return errors.Join(err, temp.Close())
 	}

@@ -7,26 +7,25 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// group is what is known of one partition.
+// group is the observed state of one partition's Raft group.
 type group struct {
 	v         *view
 	partition uint32
 	slots     ring.Range
-	parent    *group   // that it was split from; nil for one of the first
-	order     int      // how often the parent had been split before
-	reports   []report // all replicas that believed nodes report, by seat name
-	// leader is the replica that proved to lead: a quorum has answered it within
-	// an election timeout, and nobody reports a later leader. Nil when unknown.
+	parent    *group   // the group this one was split from; nil for an initial partition
+	order     int      // number of earlier splits of the parent
+	reports   []report // replicas on nodes with a valid probe, sorted by member slot
+	// leader is the confirmed leader: a quorum has responded to it within an election timeout, and no replica claims
+	// leadership in a later term. It is nil if unknown.
 	leader *report
-	// config is the leader's configuration or, without a leader, the newest that
-	// any replica reports, which is no proof of anything. Nil when unknown.
+	// config is the leader's configuration. Without a leader, it is the newest one that any replica reports, and must
+	// not be used as proof. It is nil if unknown.
 	config   *cluster.Config
-	progress map[uint64]cluster.Progress // the leader's; nil without
-	// available tells whether somebody leads with a quorum's word. That is less
-	// than a proven leader: answers given at slightly different times can
-	// contradict each other while a change of membership runs.
+	progress map[uint64]cluster.Progress // as reported by the leader; nil without one
+	// available is true if some replica claims leadership with a quorum. This is weaker than a confirmed leader,
+	// because probes taken at slightly different times can disagree during a membership change.
 	available bool
-	fullAt    map[int]bool // by replication factor: what full returned
+	fullAt    map[int]bool // keyed by replication factor
 }
 
 type report struct {
@@ -34,7 +33,7 @@ type report struct {
 	*cluster.ReplicaStatus
 }
 
-// conclude finds the leader and the configuration in the reports.
+// resolveLeaderAndConfig derives the leader and the configuration from the reports.
 func (g *group) conclude() {
 	g.findLeader()
 	if g.leader != nil {
@@ -52,7 +51,7 @@ func (g *group) conclude() {
 	}
 }
 
-// on returns what the node reports for the partition, or nil.
+// replicaOn returns the status of the partition's replica on n, or nil.
 func (g *group) on(n *node) *cluster.ReplicaStatus {
 	for _, r := range g.reports {
 		if r.node == n {
@@ -62,8 +61,8 @@ func (g *group) on(n *node) *cluster.ReplicaStatus {
 	return nil
 }
 
-// findLeader sets leader to the replica that claims to lead in the highest
-// term, if its claim is proven and not contradicted.
+// findLeader sets leader to the replica that claims leadership in the highest term, provided that it has a quorum and
+// no other report contradicts it.
 func (g *group) findLeader() {
 	var claim *report
 	for i, r := range g.reports {
@@ -83,20 +82,19 @@ func (g *group) findLeader() {
 			continue
 		}
 		if r.Term == claim.Term && r.Role == cluster.RoleLeader {
-			return // two leaders of one term: somebody is wrong
+			return // two leaders in one term: one report is wrong
 		}
 		if r.State == cluster.ReplicaRunning && r.Config.Index > claim.Config.Index {
-			return // somebody applied a later change than the leader: its answer is old
+			return // another replica applied a later change, so the leader's report is stale
 		}
 	}
 	if findReplica(claim.Config.Voters, claim.ID) == nil && findReplica(claim.Config.Outgoing, claim.ID) == nil {
-		return // a leader that is no voter is on its way out
+		return // a leader that is not a voter is about to step down
 	}
 	g.leader = claim
 }
 
-// bytes is the size of the partition's data as the leader, or else anybody,
-// reports it.
+// bytes returns the partition's data size as reported by the leader or, without a leader, the largest size reported.
 func (g *group) bytes() (n uint64) {
 	if g.leader != nil {
 		return g.leader.Bytes
@@ -107,20 +105,21 @@ func (g *group) bytes() (n uint64) {
 	return n
 }
 
-// good tells whether the leader knows the replica to be answering and caught up.
+// inSync reports whether the leader sees the replica as active and caught up.
 func (g *group) good(id uint64) bool {
 	p, ok := g.progress[id]
 	return ok && p.Active && !p.Snapshot && g.follows(p.Match)
 }
 
-// follows tells whether a copy with a log up to an entry needs only a few more. One that has nothing, or less than the
-// leader's log begins with, needs the whole state, however short that log is.
+// isCaughtUp reports whether a replica whose log ends at last is within CatchUpLag of the leader. A replica that is
+// empty, or whose log ends before the leader's begins, needs a snapshot and is not caught up, however short the
+// leader's log.
 func (g *group) follows(last uint64) bool {
 	return last > 0 && last+1 >= g.leader.FirstIndex && last+g.v.limits.CatchUpLag >= g.leader.LastIndex
 }
 
-// broken returns why the replica can never again take part in the group, on
-// positive evidence only; empty when it can or when it is not known.
+// brokenReason returns why r can never participate in the group again. It requires positive evidence, and returns "" if
+// r is usable or its state is unknown.
 func (g *group) broken(r cluster.Replica) string {
 	member := g.v.member[r.Node]
 	switch {
@@ -145,8 +144,7 @@ func (g *group) broken(r cluster.Replica) string {
 	return ""
 }
 
-// outdated tells whether the replica waits for a newer build. It is no reason to
-// replace it.
+// outdated reports whether r is waiting for its node to be upgraded. That is not a reason to replace it.
 func (g *group) outdated(r cluster.Replica) bool {
 	n := g.v.nodes[r.Node]
 	if n == nil {
@@ -156,8 +154,8 @@ func (g *group) outdated(r cluster.Replica) bool {
 	return reported != nil && reported.ID == r.ID && reported.Outdated != ""
 }
 
-// full tells whether the group has a proven leader and rf voters, all good, and
-// no change under way.
+// fullyReplicated reports whether the group has a confirmed leader and rf voters, all in sync, and is not in a joint
+// configuration.
 func (g *group) full(rf int) bool {
 	full, known := g.fullAt[rf]
 	if !known {
@@ -171,9 +169,8 @@ func (g *group) full(rf int) bool {
 	return full
 }
 
-// lacking returns the seats of the voters whose copy cannot be counted on: their node
-// does not answer, or the copy is broken or behind. A leader that was just elected has
-// yet to hear of the others; their own word counts meanwhile.
+// unhealthyVoters returns the member slots of the voters that are unreachable, broken or lagging. A newly elected
+// leader has not heard from its followers yet, so a follower's own reported position also counts.
 func (g *group) lacking() (seats []string) {
 	if g.config == nil {
 		return nil
@@ -191,8 +188,8 @@ func (g *group) lacking() (seats []string) {
 	return seats
 }
 
-// silentVoter returns a voter whose node does not answer; nil when all do. What
-// the leader says of it is fresh, but a proof asks for its own word too.
+// unresponsiveVoter returns a voter whose node does not respond, or nil if there is none. The leader's view of the
+// voter is fresh, but a proof also requires the voter's own response.
 func (g *group) silentVoter() *cluster.Replica {
 	if g.config == nil {
 		return nil
@@ -205,8 +202,7 @@ func (g *group) silentVoter() *cluster.Replica {
 	return nil
 }
 
-// sound tells whether every voter answers and is good, those aside that are
-// known to be broken, and a majority is left.
+// isHealthy reports whether all voters that are not known to be broken respond, are in sync, and form a majority.
 func (g *group) sound() bool {
 	if g.silentVoter() != nil {
 		return false
@@ -224,15 +220,14 @@ func (g *group) sound() bool {
 	return good > len(g.config.Voters)/2
 }
 
-// has tells whether the reported replica is a voter, outgoing voter or learner
-// of the configuration.
+// inConfig reports whether r is a voter, outgoing voter or learner in the configuration.
 func (g *group) has(r report) bool {
 	name := cluster.Replica{ID: r.ID, Node: r.node.status.Node}
 	return slices.Contains(g.config.Voters, name) || slices.Contains(g.config.Outgoing, name) || slices.Contains(g.config.Learners, name)
 }
 
-// nextID is a replica ID that the group has never used and nobody reports: an
-// empty replica that never became a member has used up its ID too.
+// nextID returns a replica ID that the group has never used and no node reports. An empty replica consumes its ID even
+// if it never joins the group.
 func (g *group) nextID() uint64 {
 	id := max(g.config.NextReplicaID, g.v.in.Hints.MinReplicaID[g.partition])
 	for _, r := range g.reports {
@@ -241,7 +236,7 @@ func (g *group) nextID() uint64 {
 	return id
 }
 
-// mentions tells whether any part of the configuration is on the node.
+// configIncludesNode reports whether c has a voter, outgoing voter or learner on the node.
 func mentions(c *cluster.Config, id cluster.NodeID) bool {
 	on := func(r cluster.Replica) bool { return r.Node == id }
 	return slices.ContainsFunc(c.Voters, on) || slices.ContainsFunc(c.Outgoing, on) || slices.ContainsFunc(c.Learners, on)

@@ -9,17 +9,16 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// The life of a record:
+// The record passes through these states:
 //
-//	no map            every wanted node answers and is empty -> first map
-//	map               published to its members until all confirm it
-//	map, Initialized  for ever; empty nodes are losses from here on
+//	no map            once every wanted node responds and is empty, the initial map is created
+//	map               the map is published until all of its members confirm it
+//	map, Initialized  final; from here on, an empty node means a lost volume
 //
-// The first map holds the groups' first configurations. It is saved before any
-// node sees it, so that a coordinator that dies in between goes on with the same
-// one: two coordinators cannot start one partition in two ways.
+// The initial map holds each group's initial configuration. It is saved before any node sees it, so a coordinator that
+// crashes in between resumes with the same map, and two coordinators cannot bootstrap a partition differently.
 
-// create makes the first map, when every wanted node answered and is empty.
+// createCluster creates the initial map once every wanted node responds and is empty.
 func (p *planner) create() {
 	if wanted := p.spec.wanted(); wanted < p.spec.ReplicationFactor || wanted == 0 {
 		p.block(ReasonTooFewNodes, "%d nodes are requested, fewer than the replication factor %d: add nodes or lower the "+
@@ -83,12 +82,12 @@ func (p *planner) firstMap() *cluster.Map {
 	return m
 }
 
-// confirm publishes the first map until all members have it.
+// confirmInitialMap publishes the initial map until all members have it.
 func (p *planner) confirm() {
 	waiting, confirmed, replaced := p.confirmations()
 	if confirmed == 0 && len(waiting) == 0 && len(replaced) > 0 && p.allWantedAnswer() && p.spec.wanted() >= p.spec.ReplicationFactor {
-		// Nobody took the map, and somebody whom it names is gone: begin anew,
-		// under a new name, so that the first map can do no harm wherever it is.
+		// No node has applied the map, and one of its members is gone. Start over with a new cluster ID, so that the
+		// old map is harmless wherever it arrives.
 		if first := p.firstMap(); p.knowDatabases(first) && p.canRestore(first) {
 			p.NextMap = first
 			p.event("ClusterCreated", "cluster %s replaces %s, which never started", first.ClusterID, p.m.ClusterID)
@@ -111,10 +110,10 @@ func (p *planner) confirm() {
 	}
 }
 
-// confirmations sorts the members of the first map: seats still to confirm it,
-// how many have, and seats where another node answers by now.
+// confirmations classifies the members of the initial map. It returns the member slots that have not confirmed it, the
+// number that have, and the slots where a different node now responds.
 func (p *planner) confirmations() (waiting []string, confirmed int, replaced []string) {
-	untouched := true // nobody believed has taken the map
+	untouched := true // no node with a valid probe has applied the map
 	for _, n := range p.nodes {
 		untouched = untouched && n.status.ClusterID == ""
 	}
@@ -130,7 +129,7 @@ func (p *planner) confirmations() (waiting []string, confirmed int, replaced []s
 		}
 	}
 	if len(replaced) > 0 && untouched && len(p.doubts) == 0 {
-		waiting = nil // beginning anew: those that have not confirmed will not be asked to
+		waiting = nil // starting over, so there is no need to wait for confirmations
 	}
 	return waiting, confirmed, replaced
 }
@@ -141,7 +140,7 @@ func newMember(n *node) cluster.Member {
 	return member
 }
 
-// describe brings zone and addresses up to date.
+// updateMember refreshes the member's name, zone, addresses and format from n.
 func describe(member *cluster.Member, n *node) {
 	member.Name = n.seat.Name
 	member.Zone = cmp.Or(n.seat.Zone, n.status.Zone)

@@ -62,9 +62,8 @@ func TestInitialisedMeansThatAllFirstMembersHaveConfirmed(t *testing.T) {
 	w.requireSettled()
 }
 
-// TestALostVolumeBeforeTheStart: a node that the first map names is gone before
-// anybody took the map. The first map can have arrived nowhere that counts, and
-// the cluster begins under another name.
+// TestVolumeLostBeforeBootstrap loses a member of the initial map before any node has applied the map. The cluster
+// starts over with a new ID.
 func TestALostVolumeBeforeTheStart(t *testing.T) {
 	w := newWorld(t, small())
 	w.want(3, seats(3)...)
@@ -81,12 +80,12 @@ func TestALostVolumeBeforeTheStart(t *testing.T) {
 	require.NotEqual(t, first.ClusterID, w.last.ClusterID)
 }
 
-// TestALostVolumeWhileStarting: somebody took the map already, so that the
-// cluster may have begun to serve. It goes on and repairs.
+// TestVolumeLostDuringBootstrap loses a volume after some nodes have applied the initial map and may be serving. The
+// cluster keeps its ID and repairs itself.
 func TestALostVolumeWhileStarting(t *testing.T) {
 	w := newWorld(t, small())
 	w.want(3, seats(3)...)
-	w.crashIn = 3 // the record, two nodes; not the third
+	w.crashIn = 3 // after the record and two nodes, before the third
 	w.crashBefore = true
 	w.pass()
 	require.Equal(t, 1, w.crashes)
@@ -99,8 +98,7 @@ func TestALostVolumeWhileStarting(t *testing.T) {
 	require.Equal(t, first.ClusterID, w.last.ClusterID)
 }
 
-// TestAnInitialisedClusterIsNeverStartedAgain, whatever subset of the nodes
-// comes back empty and whatever else is silent.
+// TestClusterIsNeverReinitialized tries every combination of intact, empty and stopped nodes.
 func TestAnInitialisedClusterIsNeverStartedAgain(t *testing.T) {
 	for mask := range 27 {
 		w := newWorld(t, small())

@@ -8,8 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// leads returns how many partitions the node leads, with the leaderships handed
-// over in this pass counted in.
+// leaderCount returns the number of partitions that the node leads, including transfers to it planned in this pass.
 func (p *planner) leads(id cluster.NodeID) int {
 	if p.led == nil {
 		p.led = map[cluster.NodeID]int{}
@@ -22,15 +21,15 @@ func (p *planner) leads(id cluster.NodeID) int {
 	return p.led[id]
 }
 
-// mayLead tells whether the voter can take a leadership now.
+// mayLead reports whether the voter can take over leadership now.
 func (g *group) mayLead(r cluster.Replica) bool {
 	n := g.v.nodes[r.Node]
 	return n != nil && !n.status.Draining && n.active() && g.good(r.ID) && g.broken(r) == "" && !g.outdated(r)
 }
 
-// planLeaders evens out who leads, calmly: only when every member has been up
-// for a while and every group is full, a few at a time, and each partition
-// seldom. Elections after a failure are left alone until then.
+// planLeaders balances leadership conservatively: only when every member has been up for a while and every group is
+// fully replicated, a few partitions at a time, and with a cooldown per partition. Until then, leaders elected after a
+// failure stay where they are.
 func (p *planner) planLeaders() {
 	if p.spec.Paused || p.Remaining.Moves > 0 || p.Remaining.Cleanups > 0 || !p.calm() {
 		return
@@ -61,7 +60,7 @@ func (p *planner) planLeaders() {
 	}
 }
 
-// calm tells whether all is well and has been for a while.
+// isStable reports whether the cluster is healthy and idle, and all members have been up for LeaderBalanceDelay.
 func (p *planner) calm() bool {
 	if len(p.doubts) > 0 || len(p.Steps) > 0 {
 		return false

@@ -39,7 +39,7 @@ func TestLeadersAreLeftAloneInAStorm(t *testing.T) {
 		w.pass()
 	}
 	moved := 0
-	for range 20 { // a node that comes and goes is never up for long enough
+	for range 20 { // a flapping node is never up for long enough
 		w.c.Stop("n0")
 		for range 4 {
 			moved += transfers(w.pass())
@@ -57,7 +57,7 @@ func TestAPartitionsLeaderIsSeldomMoved(t *testing.T) {
 	w.want(3, seats(3)...)
 	w.settle(100)
 	moved := 0
-	for range 200 { // 20 s; somebody keeps taking all leaderships back to one node
+	for range 200 { // for 20s, keep forcing all leadership back to one node
 		r := w.pass()
 		moved += transfers(r)
 		for _, seat := range []string{"n1", "n2"} {
@@ -76,7 +76,7 @@ func TestNoLeadershipGoesToADrainingNode(t *testing.T) {
 	w.want(3, seats(4)...)
 	w.settle(100)
 	require.NoError(t, w.c.Dial(coordinator.Seat{Name: "n1"}).Drain(t.Context()))
-	w.want(3, seats(3)...) // n3 leaves: leaderships are handed over
+	w.want(3, seats(3)...) // n3 leaves, which transfers leadership
 	for range 100 {
 		w.pass()
 	}
@@ -89,8 +89,8 @@ func TestNoLeadershipGoesToADrainingNode(t *testing.T) {
 	w.requireSettled()
 }
 
-// TestACopyThatWaitsForANewerBuildIsKept: another one on the same build would not get
-// further, and what it has is whole. It is given nothing to lead.
+// TestReplicaAwaitingUpgradeIsKept checks that such a replica is neither replaced nor made leader. Its data is intact,
+// and a replacement on the same version would stall too.
 func TestACopyThatWaitsForANewerBuildIsKept(t *testing.T) {
 	w := newWorld(t, small())
 	w.want(3, seats(3)...)
@@ -102,7 +102,7 @@ func TestACopyThatWaitsForANewerBuildIsKept(t *testing.T) {
 		w.c.Outdate("n1", p)
 	}
 	for range 20 {
-		require.NoError(t, w.c.Dial(coordinator.Seat{Name: "n1"}).Drain(t.Context())) // as such a copy does
+		require.NoError(t, w.c.Dial(coordinator.Seat{Name: "n1"}).Drain(t.Context())) // it steps down
 		w.c.Undrain("n1")
 		for range 10 {
 			r := w.pass()

@@ -6,24 +6,24 @@ import (
 )
 
 const (
-	// hotTimes the load of the average partition is much more than a share.
+	// hotLoadFactor is the multiple of the average load at which a partition is hot.
 	hotTimes = 3
-	// busyPartition is from how many keys a second on a partition is worth a split for its load.
+	// minHotRate is the minimum load, in key accesses per second, of a hot partition.
 	busyPartition = 10_000
-	// busyLeader is how many keys a second are so much for one node that others should help it.
+	// busyLeaderRate is the load, in key accesses per second, that should be spread over several leaders.
 	busyLeader = 50_000
-	// slotsInLoad is how many slots nodes count together. Nothing is known of smaller parts.
+	// slotsPerBucket is the granularity, in hash slots, at which nodes measure load.
 	slotsInLoad = ring.Slots / cluster.HeatRanges
 )
 
-// load is how many keys a second clients of all nodes use, by where they lie.
+// load holds cluster-wide key accesses per second for each bucket of hash slots.
 type load [cluster.HeatRanges]float64
 
 func (v *view) load() *load {
 	l := new(load)
 	for _, n := range v.nodes {
 		if len(n.status.Load) != len(l) {
-			continue // they are few, or its build does not tell
+			continue // the load is negligible, or this version does not report it
 		}
 		for i, rate := range n.status.Load {
 			l[i] += float64(rate)
@@ -32,7 +32,7 @@ func (v *view) load() *load {
 	return l
 }
 
-// of returns the load of some slots, and the most of it that cannot be parted.
+// of returns the total load on slots and the load of the busiest bucket, which no split can divide.
 func (l *load) of(slots ring.Range) (all, most float64) {
 	for i, rate := range l {
 		first := i * slotsInLoad
@@ -44,17 +44,17 @@ func (l *load) of(slots ring.Range) (all, most float64) {
 	return all, most
 }
 
-// isHot tells whether a partition is used much more than others, and would be less after splits.
+// isHot reports whether g has far more load than average and splitting would divide it.
 func (l *load) isHot(g *group) bool {
 	everything, _ := l.of(ring.AllSlots)
 	return l.canPart(g, max(busyPartition, hotTimes*everything/float64(len(g.v.groups))))
 }
 
-// isBusy tells whether a partition is used so much that its halves should have different leaders.
+// isBusy reports whether g has so much load that its halves should have different leaders.
 func (l *load) isBusy(g *group) bool { return l.canPart(g, busyLeader) }
 
-// canPart tells whether the load of a partition reaches a limit, and is less after splits. It would not be if most of it is that
-// of a single key.
+// exceedsAndDivisible reports whether the load on g reaches limit and splitting would divide it. Splitting does not
+// help if most of the load is on a single key.
 func (l *load) canPart(g *group, limit float64) bool {
 	all, most := l.of(g.slots)
 	return g.slots.Len() > slotsInLoad && all >= limit && most < all*3/4

@@ -7,23 +7,21 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// How a member's state follows from its seat and from who answers there:
+// A member's state is derived from its member slot and the node that responds there:
 //
-//	seat      answers there     member was      becomes
-//	wanted    a new, empty node  -              Active (joins)
-//	wanted    the member         Leaving, Lost  Active (back)
-//	unwanted  the member         Active         Leaving, if the wish is granted
-//	unwanted  nobody             Active         Leaving, if the wish is granted
-//	any       another node       not Lost       Lost
-//	wanted    nobody             Leaving        Active (wanted again)
-//	-         the member, with   Leaving        removed from the map
-//	          a drop proof
-//	-         another node, with Lost           removed from the map
-//	          a drop proof
+//	slot      responding node        old state      new state
+//	wanted    a new, empty node      -              Active (joins)
+//	wanted    the member             Leaving, Lost  Active (returns)
+//	unwanted  the member             Active         Leaving, if the change is accepted
+//	unwanted  none                   Active         Leaving, if the change is accepted
+//	any       another node           not Lost       Lost
+//	wanted    none                   Leaving        Active (wanted again)
+//	-         the member, and proof  Leaving        removed from the map
+//	-         another, and proof     Lost           removed from the map
 //
-// Silence changes nothing: whoever does not answer keeps its share of the ring.
+// Being unreachable does not by itself change a member's state: it keeps its share of the ring.
 
-// nextMap returns the map as it should be, or nil when it is so.
+// nextMap returns the updated map, or nil if no change is needed.
 func (p *planner) nextMap() *cluster.Map {
 	if !p.anchored() {
 		return nil
@@ -50,8 +48,8 @@ func (p *planner) nextMap() *cluster.Map {
 	return next
 }
 
-// anchored tells whether at least one node that answers is a member with the
-// cluster's data. Without one, empty nodes would be taken for the cluster.
+// hasLiveMember reports whether at least one responding node is a member with the cluster's data. Without this check, a
+// set of empty nodes could be mistaken for the cluster.
 func (p *planner) anchored() bool {
 	wantedUnknown := 0
 	for _, seat := range p.spec.Seats {
@@ -83,7 +81,7 @@ func memberNames(m *cluster.Map) (names []string) {
 	return names
 }
 
-// followSeats lets nodes join, come back and be lost, by who answers where.
+// updateMembers marks nodes as joined, returned or lost, according to which node responds in each member slot.
 func (p *planner) followSeats(next *cluster.Map) {
 	for _, n := range p.sortedNodes() {
 		known := next.Member(n.status.Node)
@@ -108,7 +106,7 @@ func (p *planner) followSeats(next *cluster.Map) {
 			}
 		}
 	}
-	for i := range next.Members { // a seat can change its zone while its node is away
+	for i := range next.Members { // a member slot can change zones while its node is down
 		member := &next.Members[i]
 		if seat, named := p.seats[member.Name]; named && p.nodes[member.ID] == nil && member.State != cluster.MemberLost {
 			member.Zone = cmp.Or(seat.Zone, member.Zone)
@@ -116,12 +114,12 @@ func (p *planner) followSeats(next *cluster.Map) {
 	}
 }
 
-// dropMembers takes those off the map that have left or were replaced, by proof.
+// dropMembers removes leaving and lost members from the map once their proofs hold.
 func (p *planner) dropMembers(next *cluster.Map) {
 	next.Members = slices.DeleteFunc(next.Members, func(member cluster.Member) bool {
 		was := p.member[member.ID]
 		if was == nil || was.State != member.State {
-			return false // only what all nodes had the time to see
+			return false // the new state must be published first
 		}
 		var proof []Check
 		switch member.State {

@@ -7,41 +7,38 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// move is the work on one partition: from its configuration to the nodes that
-// should hold it. What a pass does follows from what the leader and the target
-// report, and from nothing else:
+// move brings one partition from its current configuration to its assigned nodes. The next step depends only on what
+// the leader and the target report:
 //
-//	configuration                     target reports     step
-//	no proven leader                                     wait
-//	joint                                                wait: it is left by itself
-//	learner that is not wanted                           ChangeConfig: remove it
-//	learner that is broken                               ChangeConfig: remove it
-//	learner, behind                                      wait
-//	learner, caught up                                   ChangeConfig: promote it, and remove one
-//	                                                     voter that is not wanted, in one change
-//	copy missing, a broken voter on                      ChangeConfig: remove the voter, to
-//	the same node                                        make room for its successor
-//	copy missing                      another replica    RemoveReplica, after proof (cleanup.go)
-//	copy missing                      nothing            CreateReplica
-//	copy missing                      the empty replica  ChangeConfig: add it as a learner
-//	voter too many                                       ChangeConfig: remove it
+//	configuration                      target reports     step
+//	no confirmed leader                                   wait
+//	joint                                                 wait: Raft leaves it automatically
+//	unwanted learner                                      ChangeConfig: remove it
+//	broken learner                                        ChangeConfig: remove it
+//	learner, lagging                                      wait
+//	learner, caught up                                    ChangeConfig: promote it and remove one
+//	                                                      unwanted voter, in one change
+//	replica missing, broken voter on                      ChangeConfig: remove the voter, so that
+//	the same node                                         it can be replaced
+//	replica missing                    another replica    RemoveReplica, with proof (cleanup.go)
+//	replica missing                    nothing            CreateReplica
+//	replica missing                    the empty replica  ChangeConfig: add it as a learner
+//	surplus voter                                         ChangeConfig: remove it
 //
-// Before a leader is removed its leadership is handed to a voter that stays.
-// When there is none (one copy going from one node to another), the learner is
-// promoted first and the leader removed in the next change.
+// Before a leader is removed, leadership is transferred to a remaining voter. If there is none, as when a partition's
+// only replica moves, the learner is promoted first and the old leader is removed in the next change.
 type move struct {
 	*group
 	p       *planner
-	want    []cluster.NodeID // where the copies should be
-	missing []cluster.NodeID // wanted, without a sound voter
+	want    []cluster.NodeID // nodes that should hold a replica
+	missing []cluster.NodeID // wanted nodes without a usable voter
 	extra   []cluster.Replica
 	cause   Cause
-	started bool // a copy is on its way
+	started bool // a new replica has been created
 }
 
-// planMoves compares every group with the ring and adds the steps. Moves under
-// way go on first; then new ones start, the most urgent first, as many as
-// MaxConcurrentMoves allows.
+// planMoves compares every group with the ring assignment and plans steps. Moves in progress advance first. New moves
+// then start in order of urgency, up to MaxConcurrentMoves.
 func (p *planner) planMoves() {
 	assignment := p.assignment()
 	var unknown []uint32
@@ -84,7 +81,7 @@ func (p *planner) planMoves() {
 	}
 }
 
-// start begins new moves and returns how many are under way then.
+// startMoves starts new moves and returns the resulting number of active moves.
 func (p *planner) start(active int, unknown []uint32) int {
 	held := map[string]bool{}
 	for _, cause := range []Cause{CauseRepair, CauseReplication, CauseScaleIn, CauseBalance} {
@@ -159,23 +156,21 @@ func (p *planner) newMove(g *group, want []cluster.NodeID) *move {
 	return mv
 }
 
-// stalled tells whether the copy on its way goes to a node that does not answer.
-// It waits for that node, and other moves need not wait with it.
+// stalled reports whether the move's learner is on an unresponsive node. A stalled move does not hold up other moves.
 func (mv *move) stalled() bool {
 	return len(mv.config.Learners) > 0 && !slices.ContainsFunc(mv.config.Learners, func(r cluster.Replica) bool {
 		return mv.p.nodes[r.Node] != nil
 	})
 }
 
-// halfRepaired tells whether a damaged replica was taken out of the group and
-// its successor is not there yet.
+// halfRepaired reports whether a damaged replica has been removed from the group but not yet replaced.
 func (p *planner) halfRepaired(g *group) bool {
 	return len(g.config.Voters) < p.m.ReplicationFactor && slices.ContainsFunc(g.reports, func(r report) bool {
 		return r.State == cluster.ReplicaRefused
 	})
 }
 
-// proceed adds the next step of what is under way, if it can be taken now.
+// advance plans the next step of a move in progress, if one is possible now.
 func (mv *move) proceed() {
 	if mv.leader == nil || mv.config.Joint() {
 		return
@@ -198,8 +193,7 @@ func (mv *move) proceed() {
 	}
 }
 
-// tendLearners removes learners that are of no use and promotes one that has
-// caught up.
+// reconcileLearners removes a broken or unwanted learner, or promotes one that has caught up.
 func (mv *move) tendLearners() {
 	for _, learner := range mv.config.Learners {
 		broken := mv.broken(learner)
@@ -227,14 +221,13 @@ func (mv *move) tendLearners() {
 	mv.p.wait("partition %d: %s %s", mv.partition, seat, state)
 }
 
-// promote makes a caught-up learner a voter and, in the same change, removes the
-// voter whose place it takes.
+// promote makes a caught-up learner a voter and, in the same change, removes the voter that it replaces.
 func (mv *move) promote(learner cluster.Replica) {
 	target := mv.p.seatOf(learner.Node)
 	voters := append(slices.Clone(mv.config.Voters), learner)
 	old := mv.worst(voters)
 	if len(mv.config.Voters) < len(mv.want) && (old == nil || mv.broken(*old) == "") {
-		old = nil // a copy more is wanted, not another in place of one
+		old = nil // the learner is an additional replica, not a replacement
 	}
 	if old == nil {
 		mv.change(cluster.ChangeConfig{Promote: []uint64{learner.ID}}, fmt.Sprintf("%s has caught up", target))
@@ -256,7 +249,7 @@ func (mv *move) promote(learner cluster.Replica) {
 		target, mv.p.seatOf(old.Node)))
 }
 
-// removeExtra removes one voter that is too many.
+// removeExtra removes one surplus voter.
 func (mv *move) removeExtra() {
 	old := mv.worst(mv.config.Voters)
 	if old == nil {
@@ -275,9 +268,8 @@ func (mv *move) removeExtra() {
 	mv.change(cluster.ChangeConfig{Remove: []uint64{old.ID}}, fmt.Sprintf("the replica on %s is surplus", mv.p.seatOf(old.Node)))
 }
 
-// worst chooses, from the voters that are not wanted, the one to go first:
-// broken ones, then the one that leaves zones spread best, then any but the
-// leader.
+// pickVoterToRemove chooses which unwanted voter to remove first. It prefers a broken voter, then the one whose removal
+// leaves the best zone spread, then a follower.
 func (mv *move) worst(voters []cluster.Replica) *cluster.Replica {
 	var worst *cluster.Replica
 	better := func(a, b cluster.Replica) bool {
@@ -297,8 +289,7 @@ func (mv *move) worst(voters []cluster.Replica) *cluster.Replica {
 	return worst
 }
 
-// extraOrBroken returns the voters that may go: not wanted where they are, or
-// broken while another node takes their place.
+// extraOrBroken returns the voters that are candidates for removal because they are unwanted or broken.
 func (mv *move) extraOrBroken() (out []cluster.Replica) {
 	for _, r := range mv.config.Voters {
 		if !slices.Contains(mv.want, r.Node) || mv.broken(r) != "" {
@@ -308,10 +299,8 @@ func (mv *move) extraOrBroken() (out []cluster.Replica) {
 	return out
 }
 
-// unsafeToRemove returns why the voter must stay for now, or an empty string.
-// voters are those of the next configuration and the one to be removed. A good
-// copy is only given up when all others are good; any copy only when a majority
-// of the others is.
+// unsafeToRemove returns why old cannot be removed yet, or "". voters is the next configuration plus old. Any removal
+// requires a majority of the other voters to be in sync; removing an in-sync replica requires all of them to be.
 func (mv *move) unsafeToRemove(old cluster.Replica, voters []cluster.Replica) string {
 	good, stay := 0, 0
 	var bad []string
@@ -335,8 +324,8 @@ func (mv *move) unsafeToRemove(old cluster.Replica, voters []cluster.Replica) st
 	return ""
 }
 
-// handOver moves the leadership to the good voter that should have it, among
-// those that stay.
+// transferLeadership transfers leadership to the eligible remaining voter whose node leads the fewest partitions. It
+// reports whether there is one.
 func (mv *move) handOver() bool {
 	var to *cluster.Replica
 	for _, r := range mv.config.Voters {
@@ -350,7 +339,7 @@ func (mv *move) handOver() bool {
 	if to == nil {
 		return false
 	}
-	mv.p.leads(to.Node) // counted before the hand-over is
+	mv.p.leads(to.Node) // initialize leaderCounts before incrementing it
 	mv.p.led[to.Node]++
 	mv.p.partitionStep(mv.partition, Step{
 		Seat:   mv.leader.node.seat.Name,
@@ -360,8 +349,7 @@ func (mv *move) handOver() bool {
 	return true
 }
 
-// change adds a membership change by the leader, bound to the configuration that
-// this plan saw.
+// change plans a membership change on the leader, conditional on the configuration that this plan observed.
 func (mv *move) change(c cluster.ChangeConfig, note string) {
 	c.ClusterID, c.Partition, c.ExpectedIndex = mv.p.m.ClusterID, mv.partition, mv.config.Index
 	mv.p.partitionStep(mv.partition, Step{Seat: mv.leader.node.seat.Name, Change: &c, Note: note})

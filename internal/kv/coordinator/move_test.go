@@ -9,8 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// until passes until the plan has a step that ok accepts, and returns the input
-// of that plan.
+// runUntilStep runs passes until a plan has a step that ok accepts, and returns that plan's input and the step.
 func (w *world) until(ok func(coordinator.Step) bool) (coordinator.Input, coordinator.Step) {
 	w.t.Helper()
 	for range 300 {
@@ -31,8 +30,7 @@ func (w *world) until(ok func(coordinator.Step) bool) (coordinator.Input, coordi
 	return coordinator.Input{}, coordinator.Step{}
 }
 
-// spoilVoter makes the leader report a voter that is neither itself nor one of
-// the change's as out of order.
+// mutateVoter modifies the leader's view of a follower that the change does not remove.
 func spoilVoter(t *testing.T, in *coordinator.Input, change *cluster.ChangeConfig, spoil func(l *cluster.ReplicaStatus, p *cluster.Progress)) {
 	_, l := leader(t, in, change.Partition)
 	for _, v := range l.Config.Voters {
@@ -129,8 +127,7 @@ func TestAReplicaIDGivenOutIsNotGivenOutAgain(t *testing.T) {
 	w.settle(500)
 	w.want(1, seats(3)...)
 	in, step := w.until(func(s coordinator.Step) bool { return s.Create != nil })
-	// Another node, which leaves by now, has an empty replica under the very ID,
-	// from a plan that was given up.
+	// Another node, which is now leaving, has an empty replica with the same ID from an abandoned plan.
 	leaving := map[string]string{"n1": "n2", "n2": "n1"}[step.Seat]
 	status := in.Observation[leaving].Status
 	status.Replicas = []cluster.ReplicaStatus{{Partition: step.Create.Partition, ID: step.Create.ID, State: cluster.ReplicaEmpty}}
@@ -148,7 +145,7 @@ func TestAReplicaIDGivenOutIsNotGivenOutAgain(t *testing.T) {
 		return 0
 	}
 	require.Equal(t, step.Create.ID+1, created())
-	in.Hints.MinReplicaID = map[uint32]uint64{step.Create.Partition: 40} // a node refused 39
+	in.Hints.MinReplicaID = map[uint32]uint64{step.Create.Partition: 40} // as if a node rejected 39
 	require.Equal(t, uint64(40), created())
 }
 
@@ -167,7 +164,7 @@ func TestAWishWaitsForTheNodesThatItNeeds(t *testing.T) {
 	require.Equal(t, coordinator.ReasonWaitingForNodes, w.last.Blocked[0].Reason)
 	require.Equal(t, 3, w.last.ReplicationFactor)
 
-	w.want(3, five[0], five[1], five[4]) // n2 is to be replaced by n4, which is not there yet
+	w.want(3, five[0], five[1], five[4]) // replace n2 with n4, which is still down
 	w.c.Stop("n4")
 	for range 10 {
 		require.Empty(t, w.pass().Done)
@@ -200,7 +197,7 @@ func TestNoMoreMovesAtATimeThanAllowed(t *testing.T) {
 	w.requireSettled()
 }
 
-// TestAMoveToASilentNodeHoldsUpNoOthers: its node stopped while it was filled.
+// TestStalledMoveDoesNotBlockOthers stops the target node while its learner is catching up.
 func TestAMoveToASilentNodeHoldsUpNoOthers(t *testing.T) {
 	spec := small()
 	spec.Partitions, spec.MaxConcurrentMoves = 16, 1
@@ -228,8 +225,8 @@ func TestAMoveToASilentNodeHoldsUpNoOthers(t *testing.T) {
 	require.Equal(t, 4, held[other], "the other new node has its share")
 }
 
-// TestMovesAreNotOverBeforeTheLastFormerCopyIsGone: a coordinator that dies then leaves no
-// word of success behind.
+// TestRebalanceEndsOnlyAfterCleanup checks that success is not reported while old replicas remain, since the
+// coordinator could crash before deleting them.
 func TestMovesAreNotOverBeforeTheLastFormerCopyIsGone(t *testing.T) {
 	w := newWorld(t, small())
 	w.want(3, seats(3)...)
@@ -248,7 +245,7 @@ func TestMovesAreNotOverBeforeTheLastFormerCopyIsGone(t *testing.T) {
 	require.Fail(t, "the moves do not end")
 }
 
-// TestACopyWhoseNodeDoesNotKnowWhichItWasIsReplaced: the log had lost its beginning.
+// TestReplicaWithLostIDIsReplaced simulates a log whose beginning, and with it the replica ID, is lost.
 func TestACopyWhoseNodeDoesNotKnowWhichItWasIsReplaced(t *testing.T) {
 	w := newWorld(t, small())
 	w.want(3, seats(3)...)

@@ -11,8 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// theReplica is the replica of the partition on the seat, or one that it could
-// have had.
+// replicaInSlot returns the partition's replica in the member slot, or a made-up one if there is none.
 func theReplica(in *coordinator.Input, p uint32, seat string) cluster.Replica {
 	status := in.Observation[seat].Status
 	for _, r := range status.Replicas {
@@ -55,7 +54,7 @@ func find(t *testing.T, in *coordinator.Input, p uint32, role cluster.Role) (str
 	return "", nil
 }
 
-// leadNothing lets other voters lead what the seat leads.
+// moveLeadershipAway rewrites the observation so that other voters lead the member slot's partitions.
 func leadNothing(t *testing.T, in *coordinator.Input, seat string) {
 	for p := range uint32(in.Record.Map.Partitions) {
 		name, l := leader(t, in, p)

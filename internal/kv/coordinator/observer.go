@@ -8,33 +8,32 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// observer asks all seats and remembers since when each is up or away.
+// observer polls the member slots and tracks how long each has been up or down.
 type observer struct {
 	dial    func(Seat) cluster.Admin
 	clock   func() time.Time
 	timeout time.Duration
-	// sequential asks one seat after the other.
+	// sequential polls one slot at a time.
 	sequential bool
 
 	mu    sync.Mutex
-	known map[string]presence // by seat
+	known map[string]presence // by member slot
 }
 
-// watchGap is how long nobody may have asked a seat for what is remembered of it
-// to count on. A seat that was not watched may have been there meanwhile.
+// maxProbeGap is the longest gap between probes across which liveness history is kept. After a longer gap, the node may
+// have been up without being seen.
 const watchGap = 30 * time.Second
 
-// presence is what is remembered of a seat between two questions.
+// liveness is the state kept for a member slot between probes.
 type presence struct {
-	asked   time.Time // last
+	asked   time.Time
 	node    cluster.NodeID
 	started cluster.Millis
-	up      time.Time // since when the same process answers; zero if it does not
-	away    time.Time // since when nobody answers; zero if somebody does
+	up      time.Time // when the current process first responded; zero while down
+	away    time.Time // when the slot stopped responding; zero while up
 }
 
-// observe asks all seats at once and returns after the slowest answer or the
-// timeout.
+// observe polls all slots concurrently and returns when all have responded or the timeout expires.
 func (o *observer) observe(ctx context.Context, seats []Seat) Observation {
 	ctx, cancel := context.WithTimeout(ctx, o.timeout)
 	defer cancel()
@@ -42,7 +41,7 @@ func (o *observer) observe(ctx context.Context, seats []Seat) Observation {
 	var wg sync.WaitGroup
 	for i, seat := range seats {
 		wg.Go(func() {
-			answers[i].At = o.clock() // before asking: the answer is at least as new
+			answers[i].At = o.clock() // before the call, so the status is at least this recent
 			answers[i].Status, answers[i].Err = o.dial(seat).Status(ctx)
 		})
 		if o.sequential {
@@ -59,7 +58,7 @@ func (o *observer) observe(ctx context.Context, seats []Seat) Observation {
 	return out
 }
 
-// remember fills in since when the seat is up or away. The caller holds mu.
+// trackLiveness updates the slot's history and sets UpSince or DownSince. The caller must hold mu.
 func (o *observer) remember(seat string, a Answer) Answer {
 	was := o.known[seat]
 	if a.At.Sub(was.asked) > watchGap {

@@ -7,10 +7,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// settings returns those of the spec, as far as the nodes can follow them. TLS between nodes
-// is required once every member says that it has a certificate and talks to no other one
-// without: then nobody notices. It stays so until the spec does not want it any more, also
-// while a member is away.
+// settings returns the spec's settings, except that it defers RequirePeerTLS until every member reports a certificate
+// and no plaintext peer connections, so that enabling it disrupts nothing. Once enabled, it stays enabled until the
+// spec turns it off, even while a member is down.
 func (p *planner) settings() cluster.Settings {
 	s := p.spec.Settings
 	if !s.RequirePeerTLS || p.m != nil && p.m.Settings.RequirePeerTLS {

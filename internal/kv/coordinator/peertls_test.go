@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// TestTLSIsRequiredOnceEveryMemberUsesIt: one that is cut off would be a node lost.
+// TestTLSIsRequiredOnceEveryMemberUsesIt checks that requiring TLS never cuts off a member.
 func TestTLSIsRequiredOnceEveryMemberUsesIt(t *testing.T) {
 	spec := coordinator.Spec{Seats: seats(2), ReplicationFactor: 1, Partitions: 4, VirtualNodes: 8, Settings: cluster.DefaultSettings()}
 	spec.Settings.RequirePeerTLS = true

@@ -7,10 +7,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// placement returns, for each of the groups, the nodes that hold or are being given a
-// copy, the leader first: the Previous of ring.Assign. Copies under way count,
-// so that a plan made anew does not send them elsewhere. So do broken copies: if
-// the ring leaves them where they are, they are made anew on the same node.
+// placement returns, for each group, the nodes that hold or are receiving a replica, leader first. It is the Previous
+// input of ring.Assign. Replicas still being created are included so that replanning does not redirect them. So are
+// broken replicas: if the ring keeps them in place, they are rebuilt on the same node.
 func (v *view) placement() [][]string {
 	out := make([][]string, len(v.groups))
 	for p, g := range v.groups {
@@ -44,7 +43,7 @@ func (v *view) placement() [][]string {
 	return out
 }
 
-// assignment returns where the copies of each of the groups should be.
+// assignment returns the desired replica locations of each group.
 func (v *view) assignment() ring.Assignment {
 	return ring.Assign(ring.AssignInput{
 		Previous: v.placement(), Members: ringMembers(v.active), VirtualNodes: v.m.VirtualNodes,
@@ -52,8 +51,8 @@ func (v *view) assignment() ring.Assignment {
 	})
 }
 
-// zoneSpread is how well zones are spread, to compare sets of equal size: the
-// number of pairs of replicas in different zones.
+// zoneSpread returns the number of pairs of nodes that are in different zones. It is comparable only between sets of
+// equal size.
 func (v *view) zoneSpread(nodes []cluster.NodeID) (pairs int) {
 	for i, a := range nodes {
 		for _, b := range nodes[:i] {

@@ -20,7 +20,7 @@ func Plan(in Input) Decision {
 	case err != nil:
 		p.block(ReasonInvalidSpec, "%v", err)
 	case p.staleRecord():
-		// Said by reportDoubts. Whoever wrote the newer map knows better.
+		// Already reported above. Make no changes, since the writer of the newer map has newer information.
 	case p.m == nil:
 		p.create()
 	case !p.initialized():
@@ -35,25 +35,25 @@ func Plan(in Input) Decision {
 	return p.Decision
 }
 
-// maxNotes is how many notes a person may still want to read.
+// maxNotes limits the notes in a Decision, to keep them readable.
 const maxNotes = 40
 
-// planner makes a Decision of a view.
+// planner computes a Decision from a view.
 type planner struct {
 	*view
 	Decision
 	busy  map[uint32]bool        // partitions that have a step in this pass
-	moves []*move                // of each of the groups, once planned; nil for one that nobody knows
-	led   map[cluster.NodeID]int // see leads
-	waits []string               // why moves do not go on
-	// splitting: partitions are about to be split, and moves for balance wait for it.
+	moves []*move                // parallel to groups; nil where the configuration is unknown
+	led   map[cluster.NodeID]int // lazily filled by leaderCount
+	waits []string               // reasons why moves are delayed
+	// splitting is true if splits are imminent, which delays balancing moves.
 	splitting bool
 }
 
-// operate is a pass over a running cluster.
+// reconcile plans a pass over an initialized cluster.
 func (p *planner) operate() {
 	if p.NextMap = p.nextMap(); p.NextMap != nil {
-		return // nothing is done under a map that is about to change
+		return // take no steps under a map that is about to change
 	}
 	p.publish()
 	p.planSplits()
@@ -87,17 +87,17 @@ func (p *planner) converged() bool {
 	return true
 }
 
-// copies is how many copies of each partition the ring asks for.
+// targetReplicas returns the number of replicas that the ring assigns to each partition.
 func (v *view) copies() int { return min(v.m.ReplicationFactor, len(v.active)) }
 
-// publish hands the map to the nodes that have an older one. A node without a
-// cluster gets it only if it is a member: taking a map makes it one.
+// publish sends the map to nodes that have an older one. A node without a cluster receives it only if the map lists it,
+// because applying a map joins the node to the cluster.
 func (p *planner) publish() {
 	for _, n := range p.sortedNodes() {
 		switch {
 		case n.status.Revision >= p.m.Revision || n.member == nil && n.status.ClusterID == "" || p.isLoading(n):
 		case n.status.BackupFormat == 0 && !isFinished(p.m):
-			p.blockOldBuild(n) // it would begin with nothing
+			p.blockOldBuild(n) // it would ignore the backup and start empty
 		default:
 			p.step(Step{Seat: n.seat.Name, Map: p.m, Note: fmt.Sprintf("it has revision %d", n.status.Revision)})
 		}
@@ -120,7 +120,7 @@ func (p *planner) reportDoubts() {
 
 func (p *planner) step(s Step) { p.Steps = append(p.Steps, s) }
 
-// partitionStep adds a step for a partition that has none yet in this pass.
+// partitionStep adds s unless the partition already has a step in this pass, and reports whether it did.
 func (p *planner) partitionStep(partition uint32, s Step) bool {
 	if p.busy[partition] {
 		return false
@@ -136,7 +136,7 @@ func (p *planner) note(format string, args ...any) {
 	}
 }
 
-// wait notes what a move waits for.
+// wait records why a move is delayed.
 func (p *planner) wait(format string, args ...any) {
 	reason := fmt.Sprintf(format, args...)
 	p.note("%s", reason)
@@ -219,5 +219,5 @@ func (p *planner) memberStatus(seat string, member *cluster.Member, led map[clus
 	return s
 }
 
-// list joins names for a message: "a, b and 3 more".
+// formatList joins items for a message, as in "a, b and 3 more".
 func list[T any](items []T) string { return units.List(items, ", ") }

@@ -9,8 +9,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// BenchmarkPlanLargeCluster plans for 300 nodes and 1,024 partitions: at rest,
-// and with ten nodes that have just joined.
+// BenchmarkPlanLargeCluster plans for 300 nodes and 1,024 partitions, both converged and just after ten nodes have
+// joined.
 func BenchmarkPlanLargeCluster(b *testing.B) {
 	w := newWorld(b, coordinator.Spec{Partitions: 1024, VirtualNodes: 128, MaxConcurrentMoves: 16})
 	w.want(3, seats(300, "a", "b", "c")...)

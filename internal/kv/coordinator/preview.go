@@ -8,38 +8,37 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Forecast is what a wish would bring, worked out from what nodes report now.
+// Forecast is the predicted outcome of a spec, based on the nodes' current status.
 type Forecast struct {
-	// Decision is the plan once the map is as it would be. Its Blocked says what
-	// would be refused; nothing moves for a wish that is.
+	// Decision is the plan under the final map. Its Blocked field lists what would be rejected; a rejected change moves
+	// nothing.
 	Decision Decision
-	// Partitions are those that there would be, by number.
+	// Partitions lists the resulting partitions in order.
 	Partitions []Placed
-	// SplitFor says why some would be split.
+	// SplitFor lists the reasons for any splits.
 	SplitFor []string
 }
 
-// Placed is where the copies of a partition are, and where they would be.
+// PartitionPlacement is the current and predicted placement of a partition's replicas.
 type Placed struct {
 	Partition uint32
 	Slots     ring.Range
-	// New: a split would make it. Before is where its parent is.
+	// New is true if a split would create the partition. Before is then its parent's placement.
 	New           bool
-	Before, After []string // IDs of nodes
-	Keys, Bytes   uint64   // of one copy
+	Before, After []string // node IDs
+	Keys, Bytes   uint64   // per replica
 }
 
-// Preview works out what Plan would do for the input, step after step of the map,
-// if every node took each map at once, and partitions were split at once. Like Plan it is pure and changes
-// nothing. How much moves and what each node would hold is right to a copy; which partitions it
-// is can change with the leaders on the way.
+// Preview predicts the outcome of the input by running Plan repeatedly, assuming that maps and splits take effect
+// immediately. Like Plan, it is pure. The amount of data moved and each node's final share are accurate to within one
+// replica, but which partitions move can change as leadership changes.
 func Preview(in Input) (Forecast, error) {
 	if in.Record == nil || in.Record.Map == nil || !in.Record.Initialized {
 		return Forecast{}, errors.New("the cluster is not initialized yet: there is nothing to move")
 	}
 	exist := len(newView(in).groups)
 	in.Record = in.Record.Clone()
-	in.Spec.MaxConcurrentMoves = ring.Slots // each pass splits all that there are
+	in.Spec.MaxConcurrentMoves = ring.Slots // do not limit the splits per pass
 	var splitFor []string
 	for range 20 {
 		in.Observation = taken(in.Observation, in.Record.Map)
@@ -73,8 +72,8 @@ func forecast(in Input, d Decision, exist int) Forecast {
 	return f
 }
 
-// taken returns the observation as it would be once all members that answer have
-// taken the map and done its splits, which it marks as done.
+// simulateMapApplied returns the observation as it would be after all responding members applied m and its splits. It
+// marks the splits in m as done.
 func taken(o Observation, m *cluster.Map) Observation {
 	out := make(Observation, len(o))
 	for seat, answer := range o {
@@ -99,7 +98,7 @@ func taken(o Observation, m *cluster.Map) Observation {
 	return out
 }
 
-// halve makes a node's replica of a new partition from that of its parent.
+// simulateSplit splits the node's replica of parent, creating a replica of into.
 func halve(s *cluster.NodeStatus, parent, into uint32) {
 	of := func(partition uint32) int {
 		return slices.IndexFunc(s.Replicas, func(r cluster.ReplicaStatus) bool { return r.Partition == partition })

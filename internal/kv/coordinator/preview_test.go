@@ -71,7 +71,7 @@ func TestAPreviewOfWhatIsRefusedMovesNothing(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, coordinator.ReasonTooFewNodes, f.Decision.Blocked[0].Reason)
 	require.Zero(t, f.Decision.Remaining.Moves)
-	for _, p := range f.Partitions { // who would lead is another matter
+	for _, p := range f.Partitions { // the leader, and so the order, may differ
 		require.ElementsMatch(t, p.Before, p.After)
 	}
 }

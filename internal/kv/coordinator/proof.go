@@ -7,17 +7,17 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Check is one named step of a proof.
+// Check is the result of one named condition in a proof.
 type Check struct {
-	Name    string // what was to be shown, such as HoldsNothing
+	Name    string // the condition, such as HoldsNothing
 	OK      bool
-	Message string // what was seen, or what is missing
+	Message string // the evidence, or what is missing
 }
 
-// Proven tells whether a proof holds: it has checks, and none failed.
+// Proven reports whether proof has at least one check and all of its checks passed.
 func Proven(proof []Check) bool { return len(proof) > 0 && firstFailed(proof) == nil }
 
-// Describe returns what was seen, in a sentence.
+// Describe joins the messages of all checks.
 func Describe(proof []Check) string {
 	var seen []string
 	for _, c := range proof {
@@ -26,7 +26,7 @@ func Describe(proof []Check) string {
 	return strings.Join(seen, "; ")
 }
 
-// Why returns the messages of the failed checks.
+// DescribeFailures joins the messages of the failed checks.
 func Why(proof []Check) string {
 	var missing []string
 	for _, c := range proof {
@@ -49,32 +49,29 @@ func firstFailed(proof []Check) *Check {
 // subject is the node that a proof is about.
 type subject struct {
 	*planner
-	id   cluster.NodeID // empty when the node of a seat is unknown
+	id   cluster.NodeID // empty if the node in the member slot is unknown
 	seat string
-	node *node // its believed answer; nil without
+	node *node // nil without a valid probe
 }
 
-// predicate is one named condition of a proof. It says what it saw, or what is
-// missing.
+// predicate is one named condition of a proof. Its check returns the evidence or what is missing.
 type predicate struct {
 	name  string
 	check func(subject) (message string, ok bool)
 }
 
-// The proofs. Each predicate stands on fresh answers alone; what is not known is
-// not proven.
+// The predicates that make up each proof. They rely only on fresh probes and fail when the state is unknown.
 //
-// Why EveryPartitionFull and OffTheGroups are enough for a node to go: a commit
-// of any partition is on a majority of the voters that its proven leader
-// reports. None of these is the node, all of them answer and are caught up, and
-// there are as many as wanted; so every acknowledged write has its full number
-// of copies without the node. HoldsNothing is the node's own word for the same.
+// everyPartitionFull and notInAnyGroup suffice to remove a node. Every committed entry is on a majority of the voters
+// that the confirmed leader reports. The node is not among those voters, all of them are active and caught up, and
+// their number equals the replication factor. Every acknowledged write is therefore fully replicated without the node.
+// hasNoReplicas confirms this from the node's own status.
 var (
-	// leftPredicates: a leaving member may be taken off the map.
+	// leftPredicates must hold to remove a leaving member from the map.
 	leftPredicates = []predicate{answersItself, hasCurrentMap, holdsNothing, offTheGroups, holdersAnswer, everyPartitionFull}
-	// replacedPredicates: a lost member may be taken off the map.
+	// replacedPredicates must hold to remove a lost member from the map.
 	replacedPredicates = []predicate{answeredByAnother, offTheGroups, holdersAnswer, everyPartitionFull}
-	// removalPredicates: the seat, with its volume, may go.
+	// removalPredicates must hold to delete a member slot and its volume.
 	removalPredicates = []predicate{seatUnwanted, answersItself, offTheMap, hasCurrentMap, holdsNothing, offTheGroups, holdersAnswer, everyPartitionFull, enoughStay}
 )
 
@@ -186,7 +183,7 @@ func (p *planner) check(predicates []predicate, id cluster.NodeID, seat string) 
 	return proof
 }
 
-// planRemovals says which of the unwanted seats may go.
+// planRemovals decides which unwanted member slots are safe to remove.
 func (p *planner) planRemovals() {
 	for _, seat := range p.spec.Seats {
 		if seat.Wanted {
@@ -205,8 +202,7 @@ func (p *planner) planRemovals() {
 	}
 }
 
-// orphanProof shows that a replica is no part of its group and that the group
-// does without it.
+// orphanProof checks that r is not in its Raft group and that the group does not need it.
 func orphanProof(p *planner, g *group, r report) []Check {
 	if g.leader == nil {
 		return []Check{{"LeaderProven", false, "the Raft group has no confirmed leader"}}

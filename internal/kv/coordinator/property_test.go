@@ -14,11 +14,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// TestRandomChangesConverge changes size (in a quarter of the sequences with partitions that split), zones and replication factor at random
-// while the coordinator dies between any two steps, and holds I3, I4, I5 and I7
-// against what is done after every pass (coordtest judges every call). Half of
-// the sequences lose and delay calls too, stop nodes and break volumes. -short
-// makes a tenth of them.
+// TestRandomChangesConverge randomly changes the cluster's size, zones and replication factor while the coordinator
+// crashes between arbitrary steps. It checks invariants I3, I4, I5 and I7; coordtest validates every call. A quarter of
+// the sequences allow splits. Half also drop and delay calls, stop nodes and damage volumes. With -short, a tenth of
+// the sequences run.
 func TestRandomChangesConverge(t *testing.T) {
 	sequences := 1000
 	if testing.Short() {
@@ -35,7 +34,7 @@ func TestRandomChangesConverge(t *testing.T) {
 					t.Fatalf("replay with -seed %d -run '%s/^%d$'", base, t.Name(), i)
 				}
 				if s.w == nil {
-					continue // not chosen by -run
+					continue // filtered out by -run
 				}
 				total.changes += s.changes
 				total.counted += s.counted
@@ -49,14 +48,14 @@ func TestRandomChangesConverge(t *testing.T) {
 	}
 }
 
-// patience is how many passes a change may take: one move at a time, of up to 32 partitions.
+// maxPassesPerChange is enough to move up to 32 partitions, one replica at a time.
 const patience = 2000
 
 type sequence struct {
 	rnd    *rand.Rand
 	w      *world
 	zones  []string
-	faulty bool // calls get lost and late, and nodes stop for a while
+	faulty bool // drop and delay calls, and stop nodes temporarily
 	story  []string
 
 	passes, changes, counted, broken int
@@ -71,11 +70,11 @@ func (s *sequence) run(t *testing.T) {
 	s.zones = []string{"a", "b", "c"}[:1+s.rnd.IntN(3)]
 	s.w = newWorld(t, coordinator.Spec{Partitions: 4 << s.rnd.IntN(3), VirtualNodes: 16, MaxConcurrentMoves: 1 + s.rnd.IntN(6)})
 	if s.rnd.IntN(4) == 0 {
-		s.w.c.Format, s.w.c.EntriesPerStep = canSplit, 10_000 // there are more copies to make
+		s.w.c.Format, s.w.c.EntriesPerStep = canSplit, 10_000 // splits create more replicas to move
 	}
 	s.w.tell = func(format string, args ...any) { s.story = append(s.story, fmt.Sprintf(format, args...)) }
 	if s.faulty {
-		s.w.c.EntriesPerStep /= 2 // a copy takes several passes
+		s.w.c.EntriesPerStep /= 2 // so that catching up takes several passes
 		s.w.c.Faults = s.disturb
 	}
 	for range 3 + s.rnd.IntN(4) {
@@ -89,8 +88,7 @@ func (s *sequence) run(t *testing.T) {
 	s.rest()
 }
 
-// change asks for another size and another replication factor, sometimes for
-// what cannot be.
+// change requests a random size and replication factor, sometimes an impossible combination.
 func (s *sequence) change() {
 	s.changes++
 	all := seats(7, s.zones...)
@@ -113,8 +111,7 @@ func names(list []coordinator.Seat) (out []string) {
 	return out
 }
 
-// live lets the change go on for a while or to its end, under writes and
-// crashes.
+// runChange runs the change, partly or to completion, under writes and crashes.
 func (s *sequence) live() {
 	if !s.faulty && s.possible() && s.rnd.IntN(2) == 0 {
 		s.uninterrupted()
@@ -145,7 +142,7 @@ func (s *sequence) live() {
 	s.startAll()
 }
 
-// breakOne takes one copy of every partition at most, with all others full.
+// breakOne destroys at most one replica of each partition. All partitions must be fully replicated.
 func (s *sequence) breakOne() {
 	list := s.w.wantedSeats()
 	seat := list[s.rnd.IntN(len(list))]
@@ -178,7 +175,7 @@ func (s *sequence) possible() bool {
 	return !s.w.spec.Paused && s.w.spec.ReplicationFactor <= len(s.w.wantedSeats())
 }
 
-// uninterrupted follows a change to its end and holds it against I5.
+// runToCompletion completes a change and checks invariant I5, which limits data movement.
 func (s *sequence) uninterrupted() {
 	settled := s.w.last.Converged
 	before := s.w.c.Placement(s.w.last.ClusterID)
@@ -190,7 +187,7 @@ func (s *sequence) uninterrupted() {
 	}
 	s.w.requireSettled()
 	if !settled || len(before) != s.w.last.Health.Partitions {
-		return // the first, or partitions were split
+		return // no baseline: the cluster had not converged, or partitions were split
 	}
 	s.counted++
 	var members []ring.Member
@@ -218,7 +215,7 @@ func (s *sequence) pass() coordinator.Result {
 	return s.w.pass()
 }
 
-// makeWhole ends the trouble with a wish that can be granted.
+// heal stops injecting faults and sets a satisfiable spec.
 func (s *sequence) makeWhole() {
 	s.w.c.Faults = nil
 	s.startAll()
@@ -228,8 +225,8 @@ func (s *sequence) makeWhole() {
 	s.w.tell("= at last %d nodes, replication factor %d", n, s.w.spec.ReplicationFactor)
 }
 
-// rest checks I9: once settled and its leaders balanced, nothing is done any
-// more and nothing is written.
+// requireIdle checks invariant I9: once the cluster has converged and leadership is balanced, the coordinator takes no
+// steps and writes nothing.
 func (s *sequence) rest() {
 	for range 25 {
 		require.True(s.w.t, s.w.pass().Converged)
@@ -248,13 +245,13 @@ func (s *sequence) rest() {
 	}
 	apart := 1
 	if s.w.spec.ReplicationFactor == 1 && s.w.last.Health.Partitions > s.w.spec.Partitions {
-		// Who has the only copy leads, and the copies of many partitions are even within a bound.
+		// A partition's only replica is its leader, and replica counts are balanced only within the load bound.
 		apart = max(1, int(ring.DefaultLoadBound*float64(most))+1)
 	}
 	require.LessOrEqual(s.w.t, most-least, apart, "leaders: %v", s.w.last.Health.Leaders)
 }
 
-// disturb loses one call in ten, one way or another.
+// injectFault applies a random fault to one call in ten.
 func (s *sequence) disturb(seat, call string) coordtest.Fault {
 	if s.rnd.IntN(10) > 0 {
 		return coordtest.FaultNone

@@ -7,25 +7,22 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Record is all that a coordinator must not forget.
+// Record is the coordinator's durable state.
 type Record struct {
 	ClusterID string `json:"clusterID,omitempty"`
-	// Initialized is true from when every first member confirmed the first map,
-	// for ever. With it, empty nodes are a loss and not a beginning.
+	// Initialized is set once every initial member has confirmed the initial map, and is never cleared. From then on,
+	// empty nodes indicate data loss rather than a new cluster.
 	Initialized bool `json:"initialized"`
-	// Map is the newest map; nil before the first.
+	// Map is the latest map, or nil before the cluster is created.
 	Map *cluster.Map `json:"map,omitempty"`
-	// Rebalance is the account of the moves under way, so that progress is told
-	// from where it began; nil when there are none. Losing it loses no more
-	// than the count.
+	// Rebalance holds the totals of the current rebalance, or nil if there is none. It is used only to report progress.
 	Rebalance *Rebalance `json:"rebalance,omitempty"`
 
-	// Version is the store's token for compare and swap. It is no part of the
-	// content.
+	// Version is the store's compare-and-swap token. It is not part of the content.
 	Version string `json:"-"`
 }
 
-// Rebalance is the account of moves from when there were none.
+// Rebalance holds the start time and total work of a rebalance.
 type Rebalance struct {
 	Started    time.Time `json:"started"`
 	MovesTotal int       `json:"movesTotal"`
@@ -43,14 +40,12 @@ func (r *Record) Clone() *Record {
 	return &c
 }
 
-// Store keeps the record: a file for local clusters, a ConfigMap in Kubernetes.
+// Store persists the record: in a file for local clusters, in a ConfigMap on Kubernetes.
 type Store interface {
-	// Load returns the record; a record of zero values when there is none yet,
-	// never nil without an error. An unreadable record is an error: it must not
-	// look like a new cluster.
+	// Load returns the record, or an empty record if none has been saved. An unreadable record must be an error, so
+	// that it is not mistaken for a new cluster.
 	Load(ctx context.Context) (*Record, error)
-	// Save writes the record if nobody else wrote since it was loaded (Version)
-	// and sets its Version anew; cluster.ErrConflict otherwise. It returns only
-	// after the record is on stable storage.
+	// Save writes r to stable storage and updates r.Version. It returns cluster.ErrConflict if the stored record has
+	// changed since r was loaded.
 	Save(ctx context.Context, r *Record) error
 }

@@ -6,19 +6,19 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// How the volume of a seat is replaced (Seat.Replace):
+// Replacing the volume of a member slot (MemberSlot.Replace) depends on the number of replicas:
 //
-//	copies   before the volume may go
-//	1        never: another copy has to be made first
-//	2        each group lets go of its copy there, since one voter of two has no
-//	         majority without the other
-//	more     nothing: a majority stays
+//	replicas  precondition
+//	1         never allowed: another replica must be added first
+//	2         each group removes its replica on that node, because one of two
+//	          voters is not a majority
+//	more      none: a majority remains
 //
-// Then every other copy must be good. The volume goes, an empty node joins at the
-// seat, and the copies are made anew there.
+// In addition, all other replicas must be in sync. The volume is then deleted, an empty node joins in the same slot,
+// and the replicas are rebuilt on it.
 
-// replacePredicates: the volume of a seat may go, with all copies on it. The node
-// there need not answer: its disk may be the reason.
+// replacePredicates must hold to delete a volume with all its replicas. The node itself need not respond, since its
+// disk may have failed.
 var replacePredicates = []predicate{othersAnswer, othersWhole}
 
 var othersAnswer = predicate{"OthersAnswer", func(s subject) (string, bool) {
@@ -66,7 +66,7 @@ var othersWhole = predicate{"OthersWhole", func(s subject) (string, bool) {
 	return fmt.Sprintf("all other replicas of the %d partitions are present and in sync", len(s.groups)), len(s.groups) > 0
 }}
 
-// planReplacements says which seats may lose their volume.
+// planReplacements decides which volumes are safe to replace.
 func (p *planner) planReplacements() {
 	for _, seat := range p.spec.Seats {
 		if !seat.Replace {
@@ -82,14 +82,14 @@ func (p *planner) planReplacements() {
 	}
 }
 
-// replaced tells whether the node is at a seat whose volume will be replaced.
+// isBeingReplaced reports whether the node's volume is marked for replacement.
 func (p *planner) replaced(id cluster.NodeID) bool {
 	member := p.member[id]
 	return member != nil && p.seats[member.Name].Replace
 }
 
-// letGo takes the copy on such a node out of a group of two. It returns false when
-// there is nothing to let go of.
+// removeVoterBeforeReplacement removes from a two-voter group the voter whose volume is marked for replacement. It
+// reports whether it planned a step.
 func (mv *move) letGo() bool {
 	if len(mv.config.Voters) != 2 {
 		return false

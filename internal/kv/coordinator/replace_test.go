@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// replace asks for the volume of a seat to be replaced, or not any more.
+// replace requests or cancels the replacement of a member slot's volume.
 func (w *world) replace(seat string, wanted bool) {
 	w.spec.Seats = slices.Clone(w.spec.Seats)
 	for i := range w.spec.Seats {
@@ -102,7 +102,7 @@ func TestOneVolumeIsReplacedAfterTheOther(t *testing.T) {
 	w := newWorld(t, small())
 	w.want(3, seats(3)...)
 	w.settle(100)
-	w.c.Write(30_000, 1000) // filling a copy takes a while
+	w.c.Write(30_000, 1000) // so that catching up takes a while
 	w.c.LoseVolume("n2")
 	w.replace("n1", true)
 	waited := false
@@ -127,7 +127,7 @@ func TestHealthSaysAtOnceWhereACopyIsMissing(t *testing.T) {
 	require.True(t, w.settle(100).Health.Whole())
 	in := w.input()
 	_, l := leader(t, &in, 0)
-	for i := range l.Progress { // it was elected a moment ago
+	for i := range l.Progress { // simulate a newly elected leader
 		if l.Progress[i].ID != l.ID {
 			l.Progress[i].Match, l.Progress[i].Active = 0, false
 		}

@@ -7,16 +7,16 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// A cluster that begins with a backup is made as any other (see create), but for this:
+// A cluster restored from a backup is created like any other (see createCluster), with these additions:
 //
-//	no map          all nodes know how to restore and have the room    first map, with Restore
-//	map             nodes load for minutes, and confirm it afterwards   nobody serves
-//	all confirmed   all copies of a partition begin with the same       Restore.Finished: all serve
+//	no map          all nodes support restore and have enough capacity   initial map, with Restore
+//	map             nodes load the backup, then confirm the map          no node serves requests
+//	all confirmed   all replicas of each partition are identical         Restore.Finished: nodes serve
 //
-// What is in the first map stays, also in one that takes its place: neither a change of the wish
-// nor a lost node makes the cluster begin with nothing.
+// The initial map's Restore carries over to any map that replaces it, so neither a spec change nor a lost node can make
+// the cluster start empty.
 
-// beginning returns what the first map says of a backup.
+// initialRestore returns the Restore field for the initial map.
 func (p *planner) beginning() *cluster.Restore {
 	from := p.spec.Restore
 	if p.m != nil {
@@ -33,8 +33,8 @@ func (p *planner) beginning() *cluster.Restore {
 	return &r
 }
 
-// canRestore tells whether a cluster can begin by a first map, and if not, says why: a backup needs
-// room, and nodes that know how to restore it.
+// canRestore reports whether all members of the initial map m support restores and have capacity for the backup, if
+// there is one. If not, it adds a Blocked entry.
 func (p *planner) canRestore(m *cluster.Map) bool {
 	if m.Restore == nil {
 		return true
@@ -64,13 +64,12 @@ func (p *planner) blockOldBuild(n *node) {
 	p.block(ReasonBuildTooOld, "%s runs kvnode %s, which cannot restore backups: upgrade it", n.seat.Name, n.status.Version)
 }
 
-// restoredBytes is about what a copy of everything takes: beside keys and values, each key has
-// its place in an index.
+// restoredBytes estimates the size of one replica of the whole backup: keys, values and an index entry per key.
 func restoredBytes(r *cluster.Restore) uint64 { return r.Bytes + 16*r.Keys }
 
-// enough says how many nodes like one would do.
+// capacityAdvice suggests how many nodes of the given size the restore needs.
 func enough(m *cluster.Map, like *cluster.NodeStatus) string {
-	room := uint64(0) // that roomFor lets a node take
+	room := uint64(0) // bytes that capacityProblem allows per node
 	if like.MemoryLimit > 0 {
 		room = like.MemoryLimit / 10 * 9
 	}
@@ -78,7 +77,7 @@ func enough(m *cluster.Map, like *cluster.NodeStatus) string {
 		room = disk
 	}
 	partitions := uint64(m.Partitions)
-	copies := room * partitions / restoredBytes(m.Restore) // that one can take
+	copies := room * partitions / restoredBytes(m.Restore) // replicas that fit on one node
 	if copies == 0 {
 		return "give the nodes more capacity"
 	}
@@ -86,12 +85,12 @@ func enough(m *cluster.Map, like *cluster.NodeStatus) string {
 		(partitions*uint64(m.ReplicationFactor)+copies-1)/copies)
 }
 
-// isLoading tells whether a node is at work on the restore of the first map.
+// isLoading reports whether n is restoring the initial map's backup.
 func (p *planner) isLoading(n *node) bool {
 	return n.status.Revision == 0 && n.status.Restore != nil && n.status.Restore.ClusterID == p.m.ClusterID
 }
 
-// reportRestore says how far the nodes are that have not confirmed the first map.
+// reportRestore reports the progress of the nodes that have not confirmed the initial map.
 func (p *planner) reportRestore(waiting []string) {
 	var done, total uint64
 	var silent []string
@@ -116,8 +115,8 @@ func (p *planner) reportRestore(waiting []string) {
 	}
 }
 
-// isRestored tells whether the copies that the nodes begin with are enough, and the same on all of
-// them, and if not, says so.
+// isRestored reports whether a majority of each partition's replicas has been restored, and all with identical
+// contents. If not, it adds a Blocked entry.
 func (p *planner) isRestored() bool {
 	hash, copies := map[uint32]string{}, map[uint32]int{}
 	for _, n := range p.sortedNodes() {
@@ -143,7 +142,7 @@ func (p *planner) isRestored() bool {
 	return true
 }
 
-// finishRestore lets the nodes serve what they have restored.
+// finishRestore marks a completed restore as finished, which lets the nodes serve requests.
 func (p *planner) finishRestore(next *cluster.Map) {
 	if next.Restore == nil || next.Restore.Finished || !p.isRestored() {
 		return

@@ -82,7 +82,7 @@ func TestStoryRestoreWithoutRoom(t *testing.T) {
 	s.end()
 }
 
-// TestNobodyServesBeforeAllHaveTheSame, whenever the coordinator dies.
+// TestNoNodeServesBeforeRestoreFinishes crashes the coordinator at each step of a restore.
 func TestNobodyServesBeforeAllHaveTheSame(t *testing.T) {
 	for crash := range 12 {
 		w := newWorld(t, restoring())

@@ -2,14 +2,14 @@ package coordinator
 
 import "time"
 
-// Result is what a pass found and did: all that a status page needs.
+// Result describes the observations and actions of one pass, for status reporting.
 type Result struct {
 	At          time.Time
 	ClusterID   string // empty before the first map
 	Initialized bool
 	Epoch       uint64
 	Revision    uint64
-	// ReplicationFactor is the one in force; the wished one may be refused.
+	// ReplicationFactor is the factor in effect, which differs from the spec's if that was rejected.
 	ReplicationFactor int
 	Partitions        int
 
@@ -19,48 +19,47 @@ type Result struct {
 	Blocked   []Blocked
 	Removable []Removal
 	Kept      []Removal
-	// Replacements as in Decision.
+	// Replacements is the same as Decision.Replacements.
 	Replacements []Removal
 	Notes        []string
 	Events       []Event
 	Progress     Progress
-	// Done are the steps of this pass, with their errors.
+	// Done lists the steps executed in this pass, with their errors.
 	Done []StepResult
-	// RequeueAfter is when the next pass is worth while; 0 when only a change
-	// makes one so (see Coordinator.Changed).
+	// RequeueAfter is the suggested delay until the next pass. Zero means that none is needed until Coordinator.Changed
+	// is signaled.
 	RequeueAfter time.Duration
 }
 
-// StepResult is a step that was tried.
+// StepResult is the outcome of a step.
 type StepResult struct {
 	Step Step
 	Err  error // nil when the node accepted it
 }
 
-// Progress is how far the moves are, counted from when there were none.
+// Progress is the progress of the current rebalance.
 type Progress struct {
-	Active     bool      // moves are left
+	Active     bool      // moves remain
 	Started    time.Time // zero when not active
 	MovesTotal int
 	MovesDone  int
-	BytesTotal uint64 // of keys and values
+	BytesTotal uint64 // size of keys and values
 	BytesDone  uint64
 	Percent    int // of the moves, 100 when nothing is left
-	// ETA is an estimate of the time left; 0 when there is nothing to go by.
+	// ETA is the estimated time remaining, or 0 if unknown.
 	ETA     time.Duration
 	ByCause map[Cause]int // moves left
-	Running int           // copies under way
-	// Cleanups are former copies still to be deleted.
+	Running int           // moves in progress
+	// Cleanups counts old replicas that are still to be deleted.
 	Cleanups int
-	// Splits are partitions still to be split, and Splitting a sentence about them.
+	// Splits counts partitions that are still to be split, and Splitting describes them.
 	Splits    int
 	Splitting string
 }
 
-// progress counts what remains against the account of the rebalance. It returns
-// the account as it should be kept: nil when nothing is left. With partitions out
-// of sight (blind) an account is never closed. left is how many moves were left in
-// the last pass; negative if that is not known.
+// progress compares the remaining work with the saved rebalance totals. It also returns the totals to save, or nil if
+// the rebalance is complete. A rebalance is never considered complete while partitions are unavailable. left is the
+// number of moves that remained after the last pass, or negative if unknown.
 func progress(kept *Rebalance, r Remaining, left int, blind bool, now time.Time) (Progress, *Rebalance) {
 	p := Progress{Percent: 100, ByCause: r.ByCause, Running: r.Active, Cleanups: r.Cleanups, Splits: r.Splits, Splitting: r.Splitting}
 	if r.Moves == 0 && (!blind || kept == nil) {
@@ -72,12 +71,12 @@ func progress(kept *Rebalance, r Remaining, left int, blind bool, now time.Time)
 	}
 	total := account.MovesTotal
 	if kept != nil && left >= 0 && r.Moves > left {
-		total += r.Moves - left // a change of mind adds work: what was done stays done
+		total += r.Moves - left // a spec change added work; completed moves still count
 	}
 	if total = max(total, r.Moves); total > account.MovesTotal {
 		account.MovesTotal, account.BytesTotal = total, max(account.BytesTotal, r.Bytes)
 	}
-	bytesTotal := max(account.BytesTotal, r.Bytes) // data grows meanwhile
+	bytesTotal := max(account.BytesTotal, r.Bytes) // data can grow during the rebalance
 	p.Active, p.Started = true, account.Started
 	p.MovesTotal, p.MovesDone = account.MovesTotal, account.MovesTotal-r.Moves
 	p.BytesTotal, p.BytesDone = bytesTotal, bytesTotal-r.Bytes

@@ -8,37 +8,35 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Seat is a place for a node: a pod or a local process. The node at a seat can
-// change its identity, when its volume is lost.
+// MemberSlot is a named position for a node: a pod or a local process. The node in a slot gets a new identity when its
+// volume is lost.
 type Seat struct {
 	Name        string
 	PeerAddress string // host:port of the node's peer port
-	// Zone is where the seat is; empty means what the node itself reports.
+	// Zone is the slot's zone. If empty, the zone that the node reports is used.
 	Zone string
-	// Wanted is false for a seat that still exists but whose node should leave.
-	// Keep naming a seat until it was reported as removable and is gone: a seat
-	// that is not named is not asked, and what is not asked is unknown.
+	// Wanted is false if the slot still exists but its node should leave. Keep the slot in the spec until it has been
+	// reported as removable and deleted: an unlisted slot is not polled, so its state is unknown.
 	Wanted bool
-	// Replace is true for a seat whose volume should be replaced by an empty one.
-	// Result.Replacements says when it may.
+	// Replace requests that the slot's volume be replaced with an empty one. Result.Replacements reports when that is
+	// safe.
 	Replace bool
 }
 
-// QuorumLoss says what to do when a group of two replicas has lost one of them
-// for good.
+// QuorumLoss is the policy for a two-replica group that has permanently lost one replica.
 type QuorumLoss string
 
 // The quorum loss policies.
 const (
 	// QuorumLossWait waits for the missing node. The default.
 	QuorumLossWait QuorumLoss = "Wait"
-	// QuorumLossPromoteSurvivor makes the survivor of two the only voter. With
-	// two voters every commit needed both, so the survivor has every
-	// acknowledged write; until the other returns there is only one copy.
+	// QuorumLossPromoteSurvivor makes the surviving replica the only voter. With two voters every commit needs both, so
+	// the survivor has every acknowledged write. The data is unreplicated until the other node returns.
 	QuorumLossPromoteSurvivor QuorumLoss = "PromoteSurvivor"
 )
 
-// Defaults of a Spec. Those without "0 means" in Spec are for whoever makes one.
+// Default values for a Spec. They apply automatically only where the field's documentation says so; callers must set
+// the others.
 const (
 	DefaultReplicationFactor  = 3
 	DefaultVirtualNodes       = 128
@@ -46,34 +44,31 @@ const (
 	DefaultQuorumLossAfter    = 2 * time.Minute
 )
 
-// Spec is what is wanted.
+// Spec is the desired state of a cluster.
 type Spec struct {
 	Seats             []Seat
 	ReplicationFactor int
-	// Partitions is how many there should be at least, a power of two from 1 to
-	// ring.Slots. A new cluster begins with so many; 0 means with FirstPartitions.
+	// Partitions is the minimum number of partitions, a power of two from 1 to ring.Slots. A new cluster starts with
+	// this many; 0 means InitialPartitions.
 	Partitions int
-	// MinPartitions is for tests: a cluster gets at least so many, a power of two, whatever its size and
-	// even if its nodes do not say that they can split partitions.
+	// MinPartitions, for tests, forces at least this many partitions (a power of two), regardless of cluster size and
+	// of whether the nodes report support for splits.
 	MinPartitions int
-	// Databases says which databases are whole. It is fixed as well.
+	// Databases specifies which databases are single-partition. It is fixed when the cluster is created.
 	Databases    ring.Layout
 	VirtualNodes int
 	Settings     cluster.Settings
-	// MaxConcurrentMoves bounds the copies under way at a time; 0 means
-	// DefaultMaxConcurrentMoves.
+	// MaxConcurrentMoves limits the moves in progress; 0 means DefaultMaxConcurrentMoves.
 	MaxConcurrentMoves int
-	// Paused starts no moves: neither for balance nor to empty a node. Moves
-	// under way are finished, and missing copies are still made, since a lost
-	// volume must not wait for a person.
+	// Paused prevents new balancing and scale-in moves. Moves in progress finish, and missing replicas are still
+	// created, because repairing a lost volume must not wait for an administrator.
 	Paused       bool
 	OnQuorumLoss QuorumLoss // empty means QuorumLossWait
-	// QuorumLossAfter is how long a node must have stayed away, as seen by one
-	// coordinator without a break, before OnQuorumLoss acts; 0 means
-	// DefaultQuorumLossAfter.
+	// QuorumLossAfter is how long one coordinator must see a node continuously down before OnQuorumLoss applies; 0
+	// means DefaultQuorumLossAfter.
 	QuorumLossAfter time.Duration
-	// Restore is what a new cluster begins with; nil: with nothing. It goes into the first map,
-	// and is ignored from then on.
+	// Restore, if not nil, is the backup that a new cluster starts from. It is copied into the initial map and ignored
+	// afterwards.
 	Restore *cluster.Restore
 }
 
@@ -90,7 +85,7 @@ func (s Spec) withDefaults() Spec {
 	return s
 }
 
-// Validate says what is wrong with the spec by itself, whatever the cluster.
+// Validate checks the spec for errors that do not depend on the cluster's state.
 func (s Spec) Validate() error {
 	switch {
 	case s.ReplicationFactor < 1:

@@ -11,21 +11,22 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// How a partition becomes two:
+// A split has three stages:
 //
-//	it has too many slots, data or load       the map names the split, and all nodes get it
-//	all nodes have that map                   SplitPartition: its leader gives half of its slots away
-//	the new partition has a leader            the map says that the split is done
+//	too many slots, too much data or load     the split is added to the map, which is published
+//	all nodes have that map                   SplitPartition: the leader splits off half of its slots
+//	the child partition has a leader          the map marks the split as done
 //
-// The new partition begins on the same nodes, and moves like any other. Until its parent has split it
-// exists in name only. Partitions never become fewer.
+// The child starts on the same nodes as its parent and then moves like any other partition. Until the parent has split,
+// the child exists only in the map. Partitions are never merged.
 
-// leadsAtLeast is how many partitions each node should lead where they divide the work: with fewer, one of them
-// more or less makes too much of a difference. With more, writes share fewer entries of the log.
+// minLeadersPerNode is how many partitions each node should lead when work is spread over nodes. With fewer, a
+// difference of one partition unbalances the load. With more, fewer writes are batched into each log entry.
 const leadsAtLeast = 4
 
-// EvenPartitions returns how many partitions, a power of two, so many nodes need for an even load. Where each of several
-// nodes has a copy of every key, all of them do nearly the same for a write, and it is cheapest with a single partition.
+// EvenPartitions returns the number of partitions, a power of two, that spreads load evenly over the nodes. If there
+// are several nodes and each replicates every key, a write costs all of them about the same, and a single partition is
+// cheapest.
 func EvenPartitions(nodes, copies int) int {
 	if 1 < nodes && nodes <= copies {
 		return 1
@@ -33,8 +34,8 @@ func EvenPartitions(nodes, copies int) int {
 	return sharedPartitions(nodes)
 }
 
-// FirstPartitions returns how many partitions a new cluster begins with unless it is told. What is restored comes back in
-// pieces, side by side.
+// InitialPartitions returns the default number of partitions for a new cluster. A restored cluster always gets several,
+// so that they load in parallel.
 func FirstPartitions(nodes, copies int, isRestored bool) int {
 	if isRestored {
 		return sharedPartitions(nodes)
@@ -42,10 +43,10 @@ func FirstPartitions(nodes, copies int, isRestored bool) int {
 	return EvenPartitions(nodes, copies)
 }
 
-// undivided is how many partitions clusters of builds had that cannot split them.
+// legacyPartitionCount is the default number of partitions for versions that cannot split.
 const undivided = 64
 
-// sharedPartitions is how many partitions let so many nodes share what only leaders do, such as reads.
+// sharedPartitions returns the number of partitions needed to spread leader-only work, such as reads, over the nodes.
 func sharedPartitions(nodes int) int {
 	partitions := 1
 	for partitions < leadsAtLeast*nodes && partitions < ring.Slots {
@@ -54,13 +55,13 @@ func sharedPartitions(nodes int) int {
 	return partitions
 }
 
-// splitWish is a partition that should be two.
+// splitCandidate is a partition that should be split.
 type splitWish struct {
 	*group
 	why string
 }
 
-// followSplits lets the map say which splits are done, and names new ones.
+// updateSplits marks completed splits as done in next, and adds new ones.
 func (p *planner) followSplits(next *cluster.Map) {
 	pending := 0
 	for i := range next.Splits {
@@ -98,7 +99,7 @@ func (p *planner) followSplits(next *cluster.Map) {
 	}
 }
 
-// partitions names some of them.
+// formatPartitions formats partition numbers for a message.
 func partitions(numbers []uint32) string {
 	if len(numbers) == 1 {
 		return fmt.Sprintf("partition %d", numbers[0])
@@ -106,7 +107,7 @@ func partitions(numbers []uint32) string {
 	return "partitions " + list(numbers)
 }
 
-// splitsRest returns what keeps partitions from being split until somebody changes it; empty if nothing does.
+// splitsDisabledReason returns what prevents splits until an administrator acts, or "".
 func (p *planner) splitsRest(m *cluster.Map) string {
 	switch {
 	case !p.knowsSplits(m):
@@ -117,7 +118,7 @@ func (p *planner) splitsRest(m *cluster.Map) string {
 	return ""
 }
 
-// splitsWait returns what no further split is named for at the moment; empty if there is nothing.
+// splitsDelayedReason returns what temporarily prevents new splits, or "".
 func (p *planner) splitsWait() string {
 	if slices.ContainsFunc(p.groups, func(g *group) bool { return g.leader == nil }) {
 		return "some partitions have no leader"
@@ -129,7 +130,7 @@ func (p *planner) knowsSplits(m *cluster.Map) bool {
 	return !p.limits.Undivided && (m.Format() >= formats.Splits || p.spec.MinPartitions > 0)
 }
 
-// absent names a member that does not answer, or is about to stop; empty if there is none.
+// absentMemberReason describes a member that is unresponsive or draining, or returns "" if there is none.
 func (p *planner) absent() string {
 	for _, member := range p.m.Members {
 		switch n := p.nodes[member.ID]; {
@@ -143,8 +144,7 @@ func (p *planner) absent() string {
 	return ""
 }
 
-// splitWishes returns the partitions that should be split, those with the most slots first, then those
-// with the most data.
+// splitCandidates returns the partitions that should be split, in decreasing order of slot count and then data size.
 func (p *planner) splitWishes() (wishes []splitWish) {
 	even, shared := EvenPartitions(len(p.active), p.spec.ReplicationFactor), sharedPartitions(len(p.active))
 	why := fmt.Sprintf("%d nodes need %d partitions for an even load", len(p.active), even)
@@ -171,8 +171,8 @@ func (p *planner) splitWishes() (wishes []splitWish) {
 	return wishes
 }
 
-// canPart tells whether a further split can be expected to part the data, as the last one did. It does not if
-// most of it lies in one slot.
+// splitWouldDivideData reports whether another split is likely to divide the data, judging by the previous split. It
+// would not if most of the data is in one slot.
 func (p *planner) canPart(g *group) bool {
 	twin := g.parent
 	for _, other := range p.groups {
@@ -183,7 +183,7 @@ func (p *planner) canPart(g *group) bool {
 	return twin == nil || twin.bytes()*uint64(g.slots.Len())*8 >= g.bytes()*uint64(twin.slots.Len())
 }
 
-// changing is how many partitions have members that come or go.
+// reconfiguringCount returns the number of partitions with a membership change in progress.
 func (p *planner) changing() (n int) {
 	for _, g := range p.groups {
 		if g.config != nil && (g.config.Joint() || len(g.config.Learners) > 0) {
@@ -193,7 +193,7 @@ func (p *planner) changing() (n int) {
 	return n
 }
 
-// isSplitting tells whether a split that is not done gives slots of the partition away, or to it.
+// isSplitting reports whether the partition is the parent or child of an unfinished split.
 func isSplitting(m *cluster.Map, partition uint32) bool {
 	for i, s := range m.Splits {
 		if !s.Done && (s.Parent == partition || m.Partitions+i == int(partition)) {
@@ -203,20 +203,20 @@ func isSplitting(m *cluster.Map, partition uint32) bool {
 	return false
 }
 
-// isStill tells whether the group has all its copies, and none comes or goes.
+// isStable reports whether the group is fully replicated and no replica is being added or removed.
 func (g *group) isStill() bool {
 	return g.full(g.v.copies()) && len(g.config.Learners) == 0 && !slices.ContainsFunc(g.reports, func(r report) bool {
 		return r.State == cluster.ReplicaEmpty
 	})
 }
 
-// planSplits asks the leaders of the partitions that are to be split. Moves for balance wait meanwhile, since
-// halves are moved with less.
+// planSplits sends split requests to the leaders of the parent partitions. Balancing moves wait for the splits, because
+// smaller partitions balance with less data movement.
 func (p *planner) planSplits() {
 	absent, behind := p.absent(), p.behind()
 	for _, g := range p.unborn {
 		switch {
-		case g.hasBegun(): // it is about to have a leader
+		case g.hasBegun(): // the child is about to elect a leader
 		case absent != "":
 			p.note("the split of partition %d is delayed: %s", g.parent.partition, absent)
 			continue
@@ -252,7 +252,7 @@ func (p *planner) planSplits() {
 	p.note("%s", sentence)
 }
 
-// behind tells whether a member has yet to take the map.
+// anyMemberHasOldMap reports whether a responding member has not applied the current map.
 func (p *planner) behind() bool {
 	return slices.ContainsFunc(p.m.Members, func(member cluster.Member) bool {
 		n := p.nodes[member.ID]
@@ -260,7 +260,7 @@ func (p *planner) behind() bool {
 	})
 }
 
-// sortSplits keeps the partitions that exist, and tells each which slots it has.
+// resolveSplits separates existing partitions from the children of pending splits, and assigns each its slot range.
 func (v *view) sortSplits(all []*group) {
 	v.groups = all[:v.m.Partitions:v.m.Partitions]
 	splits, times := slices.Clone(v.m.Splits), map[uint32]int{}
@@ -285,13 +285,13 @@ func (v *view) sortSplits(all []*group) {
 	}
 }
 
-// hasBegun tells whether anybody says that the group's parent has been split.
+// splitApplied reports whether any node has applied the split that creates g.
 func (g *group) hasBegun() bool {
 	return len(g.reports) > 0 || slices.ContainsFunc(g.parent.reports, func(r report) bool { return r.Splits > g.order })
 }
 
-// isBeginning tells whether the group is about to have its first leader, which takes some milliseconds: most of the
-// nodes that hold its parent have it.
+// awaitsFirstLeader reports whether g runs on a majority of its parent's nodes but has no leader yet. This normally
+// lasts milliseconds.
 func (g *group) isBeginning() bool {
 	running := 0
 	for _, r := range g.reports {
@@ -302,7 +302,7 @@ func (g *group) isBeginning() bool {
 	return !g.available && g.parent.leader != nil && running > len(g.parent.leader.Config.Voters)/2
 }
 
-// hasYetToSplit tells whether the node's copy of the parent will make the node's copy of the group.
+// splitPendingOn reports whether n's replica of the parent has yet to apply the split that creates its replica of g.
 func (g *group) hasYetToSplit(n *node) bool {
 	if g.parent == nil {
 		return false

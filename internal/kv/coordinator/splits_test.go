@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// canSplit is the format that builds read which can split partitions.
+// canSplit is the first format that supports splits.
 const canSplit = 4
 
 func TestStoryGrowsFromThreeToNine(t *testing.T) {
@@ -51,8 +51,8 @@ func TestPartitionsAreSplitWhoeverDies(t *testing.T) {
 	}
 }
 
-// TestANodeThatMissedASplit: it makes its copy of the new partition from the log, or gets another one if a
-// snapshot took the place of the log.
+// TestNodeCatchesUpAfterMissedSplit checks that the node creates its replica of the child from the log, or is given a
+// new replica if a snapshot skipped the split.
 func TestANodeThatMissedASplit(t *testing.T) {
 	for name, written := range map[string]uint64{"log": 10, "snapshot": 5000} {
 		t.Run(name, func(t *testing.T) {
@@ -120,7 +120,7 @@ func TestLargePartitionsAreSplitUnlessTheirDataLiesInOneSlot(t *testing.T) {
 	w.settle(100)
 	require.Equal(t, 64, w.last.Health.Partitions, "each of 768 MiB")
 
-	for range 20 { // one slot of partition 5 has all of it
+	for range 20 { // all of partition 5's data is in one slot
 		w.c.SetBytes(5, 3<<30)
 		w.c.SetBytes(64, 0)
 		w.pass()
@@ -134,7 +134,7 @@ func TestPartitionsAreSplitForTheirLoadUnlessItIsThatOfAKey(t *testing.T) {
 	w.want(3, seats(3)...)
 	w.settle(20)
 	const inPartition = cluster.HeatRanges / 16
-	use := func(place, places int, rate uint32) { // beside what all others have
+	use := func(place, places int, rate uint32) { // other buckets get a baseline load
 		for i := range 3 {
 			load := make([]uint32, cluster.HeatRanges)
 			for at := range load {
@@ -159,13 +159,13 @@ func TestPartitionsAreSplitForTheirLoadUnlessItIsThatOfAKey(t *testing.T) {
 	require.Equal(t, 16+7, w.last.Health.Partitions, "it is in eight parts")
 }
 
-// TestABusyLeaderGetsHelp begins with the partition that three nodes with three copies need.
+// TestBusyPartitionIsSplit starts with one partition, the default for three nodes with three replicas.
 func TestABusyLeaderGetsHelp(t *testing.T) {
 	w := newWorld(t, coordinator.Spec{Partitions: coordinator.EvenPartitions(3, 3), VirtualNodes: 32})
 	w.c.Format = canSplit
 	w.want(3, seats(3)...)
 	for _, step := range []struct {
-		rate       uint32 // keys a second that clients of each node use
+		rate       uint32 // key accesses per second on each node
 		partitions int
 	}{{15_000, 1}, {20_000, 2}, {40_000, 4}, {10_000, 4}, {10_000_000, 16}} {
 		load := slices.Repeat([]uint32{step.rate / cluster.HeatRanges}, cluster.HeatRanges)
@@ -193,7 +193,7 @@ func TestNoPartitionIsSplitBeforeAllIsReadyForIt(t *testing.T) {
 	}
 	w.c.SetBuild("n0", canSplit, 0)
 	w.c.SetBuild("n1", canSplit, 0)
-	stays("") // n2 has an older build
+	stays("") // n2 runs an older version
 	w.c.SetBuild("n2", canSplit, 0)
 	w.spec.Paused = true
 	w.co.SetSpec(w.spec)

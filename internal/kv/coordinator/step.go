@@ -10,8 +10,8 @@ import (
 
 // Step is one idempotent call to one node. Exactly one of the requests is set.
 type Step struct {
-	Seat string // who is called
-	Note string // why, for people
+	Seat string // the node to call
+	Note string // human-readable reason
 
 	Map    *cluster.Map
 	Create *cluster.CreateReplica
@@ -21,13 +21,13 @@ type Step struct {
 	Sole   *cluster.SoleVoter
 	Split  *cluster.SplitPartition
 
-	// Proof is what Remove and Sole rest on.
+	// Proof justifies a Remove or Sole request.
 	Proof []Check
-	// Balance marks a Leader step that only serves the balance.
+	// Balance marks a Leader step whose only purpose is to balance leadership.
 	Balance bool
 }
 
-// Do calls the node.
+// Do sends the step's request to node.
 func (s Step) Do(ctx context.Context, node cluster.Admin) error {
 	switch {
 	case s.Map != nil:
@@ -48,7 +48,7 @@ func (s Step) Do(ctx context.Context, node cluster.Admin) error {
 	return fmt.Errorf("empty step: %w", cluster.ErrInvalid)
 }
 
-// String names the step without the reason: "demo-0: partition 3: promote 4, remove 1".
+// String describes the step without its reason, as in "demo-0: partition 3: promote 4, remove 1".
 func (s Step) String() string {
 	switch {
 	case s.Map != nil:

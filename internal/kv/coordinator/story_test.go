@@ -12,9 +12,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// A story is a whole sequence as a golden file: every event, every step with the
-// reason why, and every deletion with its proof. Read testdata/*.golden to see
-// what the coordinator does; -update writes them anew.
+// A story records a scenario in a golden file: every event, every step with its reason, and every deletion with its
+// proof. The files in testdata document the coordinator's behavior; -update regenerates them.
 type story struct {
 	*world
 	lines []string
@@ -44,7 +43,7 @@ func (s *story) compare(t *testing.T) {
 	require.Equal(t, string(want), got, "compare with %s; if the change is wanted, write it anew with -update", path)
 }
 
-// chapter begins a new part of the story.
+// section starts a new section of the golden file.
 func (s *story) chapter(format string, args ...any) {
 	if len(s.lines) > 0 {
 		s.lines = append(s.lines, "")
@@ -52,7 +51,7 @@ func (s *story) chapter(format string, args ...any) {
 	s.tell("# "+format, args...)
 }
 
-// end passes until all is as wanted, and tells where everything is.
+// converge runs passes until the cluster has converged, and records a summary.
 func (s *story) end() {
 	s.settle(500)
 	for len(s.last.Removable)+len(s.last.Kept) > 0 {
@@ -62,7 +61,7 @@ func (s *story) end() {
 	s.told()
 }
 
-// told sums up.
+// summarize records the cluster's current state.
 func (s *story) told() {
 	s.tell("= epoch %d, replication factor %d, %d of %d partitions full", s.last.Epoch, s.last.ReplicationFactor, s.last.Health.Full, s.last.Health.Partitions)
 	count := map[string]int{}
@@ -86,7 +85,7 @@ func (s *story) told() {
 	}
 }
 
-// calm lets leaders be balanced.
+// balanceLeaders runs enough passes to balance leadership.
 func (s *story) calm() {
 	for range 15 {
 		s.pass()

@@ -6,8 +6,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// reportLeaderless says which partitions have no proven leader, and whether
-// waiting can help.
+// reportLeaderless reports the unavailable partitions, distinguishing temporary outages from loss of quorum or data.
 func (p *planner) reportLeaderless() {
 	var waiting, quorumLost, dataLost []uint32
 	for _, g := range p.groups {
@@ -35,8 +34,7 @@ func (p *planner) reportLeaderless() {
 	}
 }
 
-// nobodyHas tells whether every member has answered, or is lost, and none of them has a
-// copy that can still serve.
+// hasNoUsableReplica reports whether every member either is lost or has responded without a usable replica of g.
 func (p *planner) nobodyHas(g *group) bool {
 	for _, m := range p.m.Members {
 		n := p.nodes[m.ID]
@@ -53,9 +51,8 @@ func (p *planner) nobodyHas(g *group) bool {
 	return true
 }
 
-// votersLeft returns how many of the voters are not known to be broken, and how
-// many there are. When nobody knows the configuration, the first one stands for
-// it: if all its nodes are gone from the map, nothing is known.
+// votersLeft returns the number of voters not known to be broken, and the total. Both are 0 if the configuration is
+// unknown.
 func (p *planner) votersLeft(g *group) (alive, total int) {
 	if g.config == nil {
 		return 0, 0
@@ -68,14 +65,13 @@ func (p *planner) votersLeft(g *group) (alive, total int) {
 	return alive, len(g.config.Voters)
 }
 
-// planSurvivors lets the survivor of two voters go on alone, if the policy asks
-// for it and it is proven that the survivor has everything.
+// planSurvivors makes the survivor of a two-voter group the only voter, if the policy allows it and the survivor
+// provably has all data.
 //
-// The proof: a group of two voters commits nothing without both, neither writes
-// nor changes of membership. So either of them has every acknowledged write, as
-// long as {A, B} is still the group's configuration. It is unless both agreed
-// on another one, and then A, or somebody else that answers, has a replica with
-// a later configuration: all other nodes are asked, and all must have answered.
+// A group of two voters commits nothing without both, neither writes nor membership changes. Each therefore has every
+// acknowledged write, as long as {A, B} is still the configuration. It can have changed only if both agreed to the
+// change, in which case A or another node has a replica with a later configuration. To rule that out, all other members
+// must respond.
 func (p *planner) planSurvivors() {
 	if p.spec.OnQuorumLoss != QuorumLossPromoteSurvivor {
 		return
@@ -136,8 +132,8 @@ func (p *planner) survivorProof(g *group, r report) []Check {
 	}
 }
 
-// gone tells whether the other voter has been away for long enough, or is known
-// to be broken.
+// isVoterGone reports whether the other voter is known to be broken or has been down for QuorumLossAfter. It also
+// returns a description of its state.
 func (p *planner) gone(g *group, other cluster.Replica) (string, bool) {
 	if broken := g.broken(other); broken != "" {
 		return "has lost its replica: " + broken, true

@@ -11,13 +11,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// TestASurvivorGoesOnAloneOnlyByProof spoils each part of the proof.
+// TestSurvivorPromotionRequiresProof invalidates each part of the proof in turn.
 func TestASurvivorGoesOnAloneOnlyByProof(t *testing.T) {
 	build := func(t *testing.T) coordinator.Input {
 		w := newWorld(t, small())
 		w.want(2, seats(3)...)
 		w.settle(100)
-		// n1 goes silent; so do elections on the groups that had a copy there.
+		// Stop n1. The groups with a replica there lose their quorum.
 		w.c.Stop("n1")
 		w.c.Step()
 		in := w.input()

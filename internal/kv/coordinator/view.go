@@ -8,35 +8,34 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// view is an Input sorted out: which answers can be believed, and what they say
-// about each group.
+// view is an indexed form of an Input: the probes that are valid, and the state of each group according to them.
 type view struct {
 	in     Input
 	spec   Spec
 	limits Limits
-	m      *cluster.Map // of the record; nil before the first
+	m      *cluster.Map // the record's map; nil before the cluster is created
 
 	seats  map[string]Seat
-	nodes  map[cluster.NodeID]*node // believed answers only
-	bySeat map[string]*node         // believed answers only
-	doubts map[string]doubt         // by seat: why its answer does not count
-	groups []*group                 // the partitions that exist, by number; empty without a map
-	unborn []*group                 // those that a split has yet to make, or is just making
-	active []cluster.Member         // the members that the ring counts on
+	nodes  map[cluster.NodeID]*node // valid probes only
+	bySeat map[string]*node         // valid probes only, by member slot
+	doubts map[string]doubt         // by member slot: why its probe is not valid
+	groups []*group                 // existing partitions, in order; empty without a map
+	unborn []*group                 // child partitions of unfinished splits
+	active []cluster.Member         // members that the ring assigns replicas to
 	member map[cluster.NodeID]*cluster.Member
 }
 
-// node is a believed answer.
+// node is a node with a valid probe.
 type node struct {
 	seat   Seat
 	status *cluster.NodeStatus
-	member *cluster.Member // nil when the map does not have it
+	member *cluster.Member // nil if the node is not in the map
 }
 
-// active tells whether the ring counts on the node.
+// active reports whether the node is an active member.
 func (n *node) active() bool { return n.member != nil && n.member.State == cluster.MemberActive }
 
-// doubt is why an answer does not count.
+// rejection is the reason a probe does not count as evidence.
 type doubt struct {
 	reason  Reason
 	message string
@@ -64,7 +63,7 @@ func newView(in Input) *view {
 	return v
 }
 
-// groupReports sorts what nodes report by partition.
+// groupReports groups the reported replicas by partition.
 func (v *view) groupReports() {
 	groups := make([]*group, v.m.Count())
 	for p := range groups {
@@ -85,7 +84,7 @@ func (v *view) groupReports() {
 
 func (v *view) initialized() bool { return v.in.Record != nil && v.in.Record.Initialized }
 
-// believe sorts the answers into those that count and those that do not.
+// classifyProbes separates valid probes from rejected ones.
 func (v *view) believe() {
 	seatOf := map[cluster.NodeID]string{}
 	for _, seat := range v.spec.Seats {
@@ -109,7 +108,7 @@ func (v *view) believe() {
 	}
 }
 
-// doubtful returns why an answer is no evidence, or nil when it is.
+// validateProbe returns why a probe does not count as evidence, or nil if it does.
 func (v *view) doubtful(seat Seat, a Answer, asked bool) *doubt {
 	unknown := func(format string, args ...any) *doubt {
 		return &doubt{ReasonNodeUnknown, seat.Name + " " + fmt.Sprintf(format, args...)}
@@ -143,7 +142,7 @@ func (v *view) doubtful(seat Seat, a Answer, asked bool) *doubt {
 	}
 	seen := map[uint32]bool{}
 	for _, r := range a.Status.Replicas {
-		// A node whose log has lost which copy it had of a partition refuses it as copy 0.
+		// If a damaged log has lost its replica ID, the node reports a quarantined replica with ID 0.
 		if r.ID == 0 && r.State != cluster.ReplicaRefused || seen[r.Partition] || v.m != nil && int(r.Partition) >= v.m.Count() {
 			return unknown("reports an invalid replica (partition %d, replica %d)", r.Partition, r.ID)
 		}
@@ -152,7 +151,7 @@ func (v *view) doubtful(seat Seat, a Answer, asked bool) *doubt {
 	return nil
 }
 
-// staleRecord tells whether some node knows a newer map than the record.
+// staleRecord reports whether any node has a newer map than the record.
 func (v *view) staleRecord() bool {
 	for _, d := range v.doubts {
 		if d.reason == ReasonStaleRecord {
@@ -162,7 +161,7 @@ func (v *view) staleRecord() bool {
 	return false
 }
 
-// membersAt returns the members of the map that were last seen at a seat.
+// membersAt returns the members of m that were last seen in a member slot.
 func membersAt(m *cluster.Map, seat string) []*cluster.Member {
 	var out []*cluster.Member
 	for i := range m.Members {
@@ -173,8 +172,8 @@ func membersAt(m *cluster.Map, seat string) []*cluster.Member {
 	return out
 }
 
-// seatOf returns the seat name of a member for people; its short ID if unknown,
-// and both for a lost one, in whose seat there is another node.
+// displayName names a node in messages: by its member slot, by its short ID if it is unknown, or by both if it is lost
+// and another node occupies the slot.
 func (v *view) seatOf(id cluster.NodeID) string {
 	if n := v.nodes[id]; n != nil {
 		return n.seat.Name
@@ -196,13 +195,12 @@ func (v *view) zoneOf(id cluster.NodeID) string {
 	return ""
 }
 
-// current tells whether the node holds the map of the current epoch: it knows
-// everybody's address.
+// hasCurrentEpoch reports whether n has a map of the current epoch, and so knows the addresses of all members.
 func (v *view) current(n *node) bool {
 	return n.status.ClusterID == v.m.ClusterID && n.status.Epoch == v.m.Epoch
 }
 
-// sortedNodes returns the believed nodes by seat name.
+// sortedNodes returns the nodes with valid probes, sorted by member slot.
 func (v *view) sortedNodes() []*node {
 	out := make([]*node, 0, len(v.nodes))
 	for _, n := range v.nodes {

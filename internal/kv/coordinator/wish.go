@@ -9,15 +9,14 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// wish is a change of size or copies that is granted as a whole or refused with
-// a reason.
+// topologyChange is a change of cluster size or replication factor. It is accepted or rejected as a whole.
 type wish struct {
 	replicationFactor int
-	leaving           map[cluster.NodeID]bool // active members whose seat is not wanted
-	staying           []cluster.Member        // active members whose seat is wanted
+	leaving           map[cluster.NodeID]bool // active members in unwanted slots
+	staying           []cluster.Member        // active members in wanted slots
 }
 
-// followWish grants what the spec asks of the map, or says why not.
+// applySpec applies the spec to next, adding a Blocked entry for any change that it rejects.
 func (p *planner) followWish(next *cluster.Map) {
 	if p.spec.Partitions > p.m.Partitions && !p.knowsSplits(p.m) {
 		p.block(ReasonPartitionsFixed, "the cluster has %d partitions and cannot have %d until all of its nodes run a newer kvnode",
@@ -48,8 +47,8 @@ func (p *planner) followWish(next *cluster.Map) {
 	}
 }
 
-// wish reads the wish from the spec. Members that are wanted again come back
-// whatever else is wished: that only ever adds.
+// desiredChange derives the topology change from the spec. Leaving members that are wanted again are reactivated even
+// if the change is rejected, since that only adds capacity.
 func (p *planner) wish(next *cluster.Map) wish {
 	w := wish{replicationFactor: p.spec.ReplicationFactor, leaving: map[cluster.NodeID]bool{}}
 	for i := range next.Members {
@@ -69,7 +68,7 @@ func (p *planner) wish(next *cluster.Map) wish {
 	return w
 }
 
-// refuse returns why the wish cannot be granted now, or nil.
+// checkChange returns why w cannot be accepted now, or nil.
 func (p *planner) refuse(next *cluster.Map, w wish) *Blocked {
 	wanted := p.spec.wanted()
 	switch {
@@ -88,8 +87,8 @@ func (p *planner) refuse(next *cluster.Map, w wish) *Blocked {
 	return nil
 }
 
-// lacksRoom returns which node would not have the room for what the wish brings
-// it, or nil. A node that does not answer cannot say that it has room.
+// checkCapacity checks that each node has capacity for the data that w would move to it, and returns the first failure
+// or nil. An unresponsive node fails the check.
 func (p *planner) lacksRoom(w wish, next *cluster.Map) *Blocked {
 	previous := p.placement()
 	after := ring.Assign(ring.AssignInput{
@@ -122,9 +121,8 @@ func (p *planner) lacksRoom(w wish, next *cluster.Map) *Blocked {
 	return nil
 }
 
-// roomFor returns why a node has no room for so many more bytes of keys and
-// values, or an empty string. Disk: the data arrives as a snapshot and grows a
-// log beside it. Memory: the limit less a tenth.
+// capacityProblem returns why a node cannot store the given additional bytes of keys and values, or "". The disk needs
+// twice that much, for the snapshot and the log. Memory use must stay within 90% of the limit.
 func roomFor(s *cluster.NodeStatus, bytes uint64) string {
 	if disk := 2 * bytes; s.DiskTotal > 0 && disk > s.DiskFree {
 		return fmt.Sprintf("its disk has %s free and %s are needed", units.Bytes(s.DiskFree), units.Bytes(disk))

@@ -40,21 +40,21 @@ func seed(t testing.TB) uint64 {
 	return seed
 }
 
-// world is a simulated cluster, a coordinator that can crash, and somebody who
-// deletes the seats that may go.
+// harness runs a coordinator that can crash against a simulated cluster, and deletes removable member slots as the
+// operator would.
 type world struct {
 	t     testing.TB
 	c     *coordtest.Cluster
 	store *coordtest.Store
 	co    *coordinator.Coordinator
 	spec  coordinator.Spec
-	// crashIn is after how many more changes (calls to nodes, saved records) the
-	// coordinator dies; negative means never.
+	// crashIn is the number of changes (node calls or record saves) before the coordinator crashes. Negative means
+	// never.
 	crashIn     int
-	crashBefore bool // the change at which it dies is not made
+	crashBefore bool // crash before the change instead of after it
 	cancel      context.CancelFunc
 	crashes     int
-	tell        func(format string, args ...any) // nil tells nobody
+	tell        func(format string, args ...any) // may be nil
 	last        coordinator.Result
 	removed     []string
 }
@@ -65,7 +65,7 @@ func newWorld(t testing.TB, spec coordinator.Spec) *world {
 	return w
 }
 
-// restart replaces the coordinator by a new one: only the record is left.
+// restart replaces the coordinator with a new one. Only the record survives.
 func (w *world) restart() {
 	ids := 0
 	w.co = coordinator.New(coordinator.Config{
@@ -77,7 +77,7 @@ func (w *world) restart() {
 	w.co.SetSpec(w.spec)
 }
 
-// want names the seats: the wanted ones, and those that are not gone yet.
+// setSpec sets the replication factor and the wanted member slots. Other existing slots stay in the spec as unwanted.
 func (w *world) want(rf int, seats ...coordinator.Seat) {
 	w.spec.ReplicationFactor = rf
 	old := w.spec.Seats
@@ -96,7 +96,7 @@ func (w *world) want(rf int, seats ...coordinator.Seat) {
 	w.co.SetSpec(w.spec)
 }
 
-// pass is one Tick, a Step of the nodes, and the deletion of seats that may go.
+// pass runs one Tick, deletes removable member slots, and steps the simulation.
 func (w *world) pass() coordinator.Result {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	w.cancel = cancel
@@ -148,8 +148,7 @@ func (w *world) removeSeats(removable []coordinator.Removal) {
 	}
 }
 
-// settle passes until the coordinator says that all is as wanted and nothing is
-// left to delete.
+// runUntilConverged runs passes until the coordinator reports convergence and no slots remain to be deleted.
 func (w *world) settle(most int) coordinator.Result {
 	w.t.Helper()
 	for range most {
@@ -171,14 +170,14 @@ func (w *world) wantedSeats() (names []string) {
 	return names
 }
 
-// requireSettled holds the truth against what the coordinator said.
+// requireConverged checks that the simulated cluster really matches the spec.
 func (w *world) requireSettled() {
 	w.t.Helper()
 	require.Empty(w.t, w.c.Unsettled(w.last.ClusterID, w.wantedSeats(), w.spec.ReplicationFactor))
 	require.Empty(w.t, w.c.Lost())
 }
 
-// seats returns n seats n0, n1, ..., in the zones in turn.
+// makeSlots returns n member slots named n0, n1, ..., assigned to the zones round-robin.
 func seats(n int, zones ...string) []coordinator.Seat {
 	out := make([]coordinator.Seat, n)
 	for i := range out {
@@ -192,8 +191,8 @@ func seats(n int, zones ...string) []coordinator.Seat {
 
 var errCrashed = errors.New("the coordinator died")
 
-// survives counts a change and tells whether it is made. The coordinator dies
-// before or after it.
+// injectCrash counts a change and crashes the coordinator if it is due. It reports whether the change should still be
+// applied.
 func (w *world) survives() (made bool, err error) {
 	if w.crashIn < 0 {
 		return true, nil
@@ -222,7 +221,7 @@ func (s crashStore) Save(ctx context.Context, r *coordinator.Record) error {
 	return err
 }
 
-// crashAdmin dies with the coordinator at calls that change something.
+// crashAdmin injects coordinator crashes into mutating calls.
 type crashAdmin struct {
 	cluster.Admin
 	w *world

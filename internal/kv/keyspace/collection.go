@@ -5,24 +5,24 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tree"
 )
 
-// maxPacked is how many bytes of elements lie in the key's record. Who changes one of them
-// copies them all.
+// maxPacked is the maximum size of the elements packed into a key's record. Modifying one packed element copies all of
+// them.
 const maxPacked = 1 << 10
 
-// collection is what all doors have.
+// collection holds the state shared by all accessors.
 type collection struct {
 	st       *store.Store
 	key      []byte
 	kind     store.Kind
 	expireAt int64
-	there    bool // the key
+	there    bool // whether the key exists in the store
 	changed  bool
 	c        store.Collection
 	elements sequence
 }
 
-// open opens a key whose item is of that kind, or does not exist. The door is new; it is large, so it is
-// filled in where it is.
+// open initializes a zero accessor for a key that is missing or has the given kind. Accessors are large, so they are
+// initialized in place.
 func (o *collection) open(st *store.Store, key []byte, kind store.Kind, it store.Item) {
 	o.st, o.key, o.kind = st, key, kind
 	if it.Exists() {
@@ -36,20 +36,20 @@ func (o *collection) open(st *store.Store, key []byte, kind store.Kind, it store
 	}
 }
 
-// Exists tells whether the key was there when the door was opened or last saved.
+// Exists reports whether the key existed when the accessor was opened or last saved.
 func (o *collection) Exists() bool { return o.there }
 
-// Mark returns the type's own five bits, which stay with the key. A new one has 0.
+// Mark returns five type-specific bits that are stored with the key. They are 0 for a new key.
 func (o *collection) Mark() uint8 { return o.c.Mark }
 
-// SetMark changes them.
+// SetMark sets the bits returned by Mark.
 func (o *collection) SetMark(mark uint8) {
 	if o.c.Mark != mark {
 		o.c.Mark, o.changed = mark, true
 	}
 }
 
-// AtMost returns what the number of elements is not above. It does not count those that are packed.
+// AtMost returns an upper bound on the number of elements, without the cost of counting packed ones.
 func (o *collection) AtMost() int {
 	if o.elements.large {
 		return o.elements.len()
@@ -57,8 +57,8 @@ func (o *collection) AtMost() int {
 	return len(o.elements.packed)
 }
 
-// Save makes the store have what was changed, as one change of the key. Without changes it
-// does nothing. What the door returned before may change then.
+// Save writes the modifications, if any, to the store as a single change of the key. It invalidates slices that the
+// accessor returned earlier.
 func (o *collection) Save() {
 	if !o.changed {
 		return
@@ -78,7 +78,7 @@ func (o *collection) Save() {
 	o.giveBack(o.c.Packed)
 }
 
-// giveBack goes on with the same packed elements elsewhere, if they are in a room that was lent.
+// giveBack returns a borrowed edit buffer to the store and continues with packed, which holds the same elements.
 func (o *collection) giveBack(packed tree.Elements) {
 	if e := &o.elements; e.own && e.lender != nil {
 		e.lender.GiveBack(e.packed)

@@ -8,7 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// TestDoorsDoNotShareWhatTheyChange: several are open at once, are saved in turn, and go on.
+// TestDoorsDoNotShareWhatTheyChange opens several accessors at once, saves them in turn, and keeps using them.
 func TestDoorsDoNotShareWhatTheyChange(t *testing.T) {
 	st := store.New(1)
 	open := func(key string) List {
@@ -30,11 +30,11 @@ func TestDoorsDoNotShareWhatTheyChange(t *testing.T) {
 	c.Insert(0, []byte("c"))
 	require.Equal(t, "1 x c", elements(&a)+" "+elements(&b)+" "+elements(&c))
 
-	a.Insert(1, []byte("2")) // again, after it was saved
+	a.Insert(1, []byte("2")) // modify again after saving
 	b.Insert(1, []byte("y"))
 	b.Save()
 	c.Remove(0, 1)
-	c.Save() // empty: there is no such key
+	c.Save() // deletes the now empty key
 	a.Save()
 	require.Equal(t, "12 xy ", elements(&a)+" "+elements(&b)+" "+elements(&c))
 	a, b, c = open("a"), open("b"), open("c")

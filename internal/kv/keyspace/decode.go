@@ -5,15 +5,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tree"
 )
 
-// Element is one of a collection, as it is found in a snapshot (see store.Record).
+// Element is a decoded collection element from a snapshot (see store.Record).
 type Element struct {
-	// Field is that of a hash; of the others it has the name alone.
+	// Field is the hash field. For other types only its Name is set.
 	Field
-	// Score is that of a member of a sorted set.
+	// Score is the score of a sorted set member.
 	Score float64
 }
 
-// Decode takes an element apart. The result lies in the same bytes.
+// Decode decodes an element of the given kind. The result aliases element.
 func Decode(kind store.Kind, element []byte) Element {
 	switch kind {
 	case store.Hash:

@@ -14,14 +14,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// parts are the stores of a cluster with so many partitions, of slots from 0 to 15.
+// parts holds one store per partition of a cluster with 16 slots.
 type parts []*store.Store
 
 func partOf(key []byte, parts int) int { return len(key) % 16 * parts / 16 }
 
 func (p parts) of(key []byte) *store.Store { return p[partOf(key, len(p))] }
 
-// distributed returns the same keys in another number of partitions, as each copy makes them.
+// distributed redistributes the keys over n partitions, as each replica would.
 func (p parts) distributed(t require.TestingT, n int, shift int64) parts {
 	out := make(parts, n)
 	highest := uint64(0)
@@ -44,7 +44,7 @@ func (p parts) distributed(t require.TestingT, n int, shift int64) parts {
 	return out
 }
 
-// fill gives a key a value that only its name and n decide.
+// fill sets key to a value determined by its name and n.
 func (p parts) fill(key string, n int) {
 	random := rand.New(rand.NewPCG(uint64(n), uint64(len(key))))
 	name := func(i int) []byte { return fmt.Appendf(nil, "%s %d", key, i) }
@@ -91,7 +91,7 @@ func (p parts) fill(key string, n int) {
 	}
 }
 
-// told returns all that there is in a key, by every way that leads there.
+// told returns a description of a key's contents, exercising every access path.
 func (p parts) told(t require.TestingT, key string, shift int64) string {
 	st := p.of([]byte(key))
 	it, _ := st.Get([]byte(key))

@@ -2,26 +2,26 @@ package keyspace
 
 import "strconv"
 
-// How Redis would keep a set or a sorted set is in its Mark, for those who look at OBJECT
-// ENCODING. As there it never goes back to an earlier one.
+// The Mark of a set or sorted set records the encoding that Redis would use, for OBJECT ENCODING. As in Redis, it never
+// reverts to a more compact one.
 const (
-	asIntegers uint8 = iota // of a set that never had anything else
+	asIntegers uint8 = iota // a set that has only ever held integers
 	asList
 	asTable
 )
 
-// Redis's limits: see set-max-intset-entries, set-max-listpack-entries and
-// set-max-listpack-value, and those for sorted sets.
+// Redis's defaults for set-max-intset-entries, set-max-listpack-entries and set-max-listpack-value. The last two also
+// apply to sorted sets.
 const (
 	maxIntegers   = 512
 	maxListed     = 128
 	maxListedSize = 64
 )
 
-// Encoding returns how Redis would keep the set.
+// Encoding returns the encoding that Redis would use for the set.
 func (s *Set) Encoding() string { return [...]string{"intset", "listpack", "hashtable"}[s.Mark()] }
 
-// noteEncoding takes note of a new member.
+// noteEncoding updates the encoding after member has been added.
 func (s *Set) noteEncoding(member []byte) {
 	switch s.Mark() {
 	case asIntegers:
@@ -36,7 +36,7 @@ func (s *Set) noteEncoding(member []byte) {
 	}
 }
 
-// Encoding returns how Redis would keep the sorted set.
+// Encoding returns the encoding that Redis would use for the sorted set.
 func (s *SortedSet) Encoding() string {
 	if s.Mark() == asTable {
 		return "skiplist"
@@ -50,7 +50,7 @@ func (s *SortedSet) noteEncoding(member []byte) {
 	}
 }
 
-// listed says whether so many members still are a list after the last one has come.
+// listed returns the encoding of a listpack that has grown to n members by adding last.
 func listed(n int, last []byte) uint8 {
 	if n > maxListed || len(last) > maxListedSize {
 		return asTable
@@ -58,8 +58,7 @@ func listed(n int, last []byte) uint8 {
 	return asList
 }
 
-// isInteger tells whether a member is a 64-bit integer, written in the only way that Redis
-// takes for one.
+// isInteger reports whether member is a 64-bit integer in the canonical form that Redis requires.
 func isInteger(member []byte) bool {
 	if len(member) > 20 {
 		return false

@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs/golden"
 )
 
-// The golden snapshots have a small and a large collection of each type, with so many elements.
+// goldenSizes holds the element counts of the small and the large collection of each type in the golden snapshots.
 var goldenSizes = map[string]int{"small": 5, "large": 500}
 
 const (
@@ -31,7 +31,7 @@ func goldenField(i int) Field {
 
 func goldenID(i int) ID { return ID{Ms: goldenEnd, Seq: uint64(i + 1)} }
 
-// requireGoldenStream checks the stream of a snapshot, which those before generation 7 do not have.
+// requireGoldenStream checks the stream in a snapshot. Snapshots before generation 7 have none.
 func requireGoldenStream(t *testing.T, st *store.Store, size string, n int) {
 	key := []byte(size + " stream")
 	it, isThere := st.Get(key)
@@ -135,7 +135,7 @@ func TestCollectionsOfAllGenerationsAreRead(t *testing.T) {
 				require.Equal(t, goldenElement(i), member)
 				require.InDelta(t, float64(i)/2-10, score, 0)
 			}
-			// And they go on from there.
+			// The restored collections must also be writable.
 			require.False(t, h.Put(goldenField(1)))
 			require.True(t, s.Remove(goldenElement(1)))
 			z.Put(goldenElement(n-1), -1000)

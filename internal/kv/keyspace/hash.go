@@ -8,34 +8,33 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tree"
 )
 
-// Hash is fields with a value each. A field may expire: then it is not seen any more, and
-// DropExpired takes it out.
+// Hash is the accessor for a hash. An expired field is invisible, but stays in the store until DropExpired removes it.
 type Hash struct {
 	collection
 	now int64
-	// times has the fields that expire, of a large hash: eight bytes of the time, the field.
+	// times indexes the expiring fields of a large hash. Each element is an 8-byte expiry time followed by the field
+	// name.
 	times tree.Tree
 }
 
-// Field is one of a hash.
+// Field is a field of a hash.
 type Field struct {
 	Name, Value []byte
-	// ExpireAt is when it ceases to exist, in milliseconds since the Unix epoch; 0: never.
+	// ExpireAt is the expiry time in milliseconds since the Unix epoch, or 0 for none.
 	ExpireAt int64
 }
 
 const timeBytes = 8
 
-// OpenHash opens a key that holds a hash, or does not exist, at a time in milliseconds since
-// the Unix epoch.
+// OpenHash opens a key that holds a hash or does not exist. now, in milliseconds since the Unix epoch, determines which
+// fields have expired.
 func OpenHash(st *store.Store, key []byte, it store.Item, now int64) (h Hash) {
 	h.open(st, key, store.Hash, it)
 	h.now, h.times = now, st.Tree(store.Hash, 1, h.c.Trees[1])
 	return h
 }
 
-// IsOver tells whether an item is a hash of which all fields have expired: then there is no such
-// key any more.
+// IsOver reports whether the item is a hash whose fields have all expired. Such a key is treated as missing.
 func IsOver(st *store.Store, it store.Item, now int64) bool {
 	return it.Kind == store.Hash && allOver(st, it, now)
 }
@@ -62,7 +61,7 @@ func decodeField(element []byte) Field {
 	return f
 }
 
-// append adds the element that a field is.
+// append appends the encoded field to b.
 func (f Field) append(b []byte) []byte {
 	b = slices.Grow(b, binary.MaxVarintLen32+len(f.Name)+timeBytes+len(f.Value))
 	n := uint64(len(f.Name)) << 1
@@ -76,14 +75,13 @@ func (f Field) append(b []byte) []byte {
 	return append(b, f.Value...)
 }
 
-// isOver tells whether a field must not be seen any more. As a key, it lives through its last
-// millisecond.
+// isOver reports whether f has expired. Like a key, a field is still live during the millisecond of its expiry time.
 func (h *Hash) isOver(f Field) bool { return f.ExpireAt != 0 && h.now > f.ExpireAt }
 
 // Len returns the number of fields.
 func (h *Hash) Len() int { return h.elements.len() - h.Over() }
 
-// Over returns the number of fields that have expired and are still there.
+// Over returns the number of expired fields that have not been removed yet.
 func (h *Hash) Over() (n int) {
 	switch {
 	case h.c.Due == 0 || h.now <= h.c.Due:
@@ -101,7 +99,7 @@ func (h *Hash) Over() (n int) {
 	return n
 }
 
-// Get returns a field, and whether it is there.
+// Get returns the named field and whether it exists.
 func (h *Hash) Get(name []byte) (Field, bool) {
 	var at found
 	if !h.names().find(name, &at) {
@@ -113,12 +111,11 @@ func (h *Hash) Get(name []byte) (Field, bool) {
 	return Field{}, false
 }
 
-// Put puts a field in place of what had its name, and tells whether there was nothing. The field
-// may be one that the door returned, with changes.
+// Put adds or replaces a field and reports whether it is new. f may alias a field returned by the accessor.
 func (h *Hash) Put(f Field) (isNew bool) {
-	var room [256]byte // most need no more, so nothing is allocated
+	var room [256]byte // avoids an allocation for most fields
 	element := f.append(room[:0])
-	f = decodeField(element) // what it was made of may move now
+	f = decodeField(element) // the original slices may be invalidated below
 	var at found
 	isNew = true
 	if h.names().find(f.Name, &at) {
@@ -138,7 +135,7 @@ func (h *Hash) Put(f Field) (isNew bool) {
 	return isNew
 }
 
-// Delete takes a field out and tells whether it was there.
+// Delete removes a field and reports whether it existed.
 func (h *Hash) Delete(name []byte) bool {
 	var at found
 	if !h.names().find(name, &at) {
@@ -152,17 +149,16 @@ func (h *Hash) Delete(name []byte) bool {
 	return wasThere
 }
 
-// At returns field number i, in the hash's own order, and whether it has not expired. There
-// are Places of them.
+// At returns the field at index i in iteration order, and whether it is live. i must be less than StoredLen.
 func (h *Hash) At(i int) (Field, bool) {
 	f := decodeField(h.elements.at(i))
 	return f, !h.isOver(f)
 }
 
-// Places returns how many fields there are, expired ones included.
+// Places returns the number of stored fields, including expired ones.
 func (h *Hash) Places() int { return h.elements.len() }
 
-// Living returns the places of the fields that have not expired.
+// Living returns the indexes of the fields that have not expired.
 func (h *Hash) Living() []int {
 	places, i := make([]int, 0, h.Len()), 0
 	h.elements.each(0, func(element []byte) bool {
@@ -175,7 +171,7 @@ func (h *Hash) Living() []int {
 	return places
 }
 
-// Each calls f for the fields until it returns false.
+// Each calls f for each live field until f returns false.
 func (h *Hash) Each(f func(Field) bool) {
 	h.elements.each(0, func(element []byte) bool {
 		field := decodeField(element)
@@ -183,8 +179,8 @@ func (h *Hash) Each(f func(Field) bool) {
 	})
 }
 
-// Scan calls f for about count fields, or until it returns false, and returns the cursor to go on with; 0
-// begins and ends a scan. What is there all the time is seen, whatever is changed meanwhile.
+// Scan calls f for about count fields, or until f returns false, and returns the next cursor. A scan starts and ends
+// with cursor 0. It visits every field that exists throughout, despite changes between calls.
 func (h *Hash) Scan(cursor uint64, count int, f func(Field) bool) (next uint64) {
 	return h.names().scan(cursor, count, func(element []byte) bool {
 		field := decodeField(element)
@@ -192,14 +188,14 @@ func (h *Hash) Scan(cursor uint64, count int, f func(Field) bool) (next uint64) 
 	})
 }
 
-// DropExpired takes out up to limit fields that have expired.
+// DropExpired removes up to limit expired fields.
 func (h *Hash) DropExpired(limit int) {
 	for range min(limit, h.Over()) {
 		h.Delete(h.firstOver())
 	}
 }
 
-// firstOver returns a copy of the name of a field that has expired, which there must be.
+// firstOver returns a copy of the name of an expired field. There must be one.
 func (h *Hash) firstOver() (name []byte) {
 	if h.elements.large {
 		h.times.Each(0, func(element []byte) bool {
@@ -219,7 +215,7 @@ func (h *Hash) firstOver() (name []byte) {
 	return name
 }
 
-// Save makes the store have what was changed.
+// Save writes the modifications to the store.
 func (h *Hash) Save() {
 	if h.changed {
 		h.c.Trees[1] = h.times.Root
@@ -231,7 +227,7 @@ func timeKey(at int64, name []byte) []byte {
 	return append(binary.BigEndian.AppendUint64(make([]byte, 0, timeBytes+len(name)), uint64(at)), name...)
 }
 
-// noteTime takes note of when a new field expires.
+// noteTime records the expiry time of a field that has been added.
 func (h *Hash) noteTime(f Field) {
 	if f.ExpireAt == 0 {
 		return
@@ -246,7 +242,7 @@ func (h *Hash) noteTime(f Field) {
 	}
 }
 
-// forgetTime is called with a field that is about to go.
+// forgetTime removes the expiry time of a field that is about to be removed or replaced.
 func (h *Hash) forgetTime(f Field) {
 	if f.ExpireAt == 0 {
 		return
@@ -264,7 +260,7 @@ func (h *Hash) forgetTime(f Field) {
 	})
 }
 
-// soonestBut returns when the first of the packed fields expires, one left aside.
+// soonestBut returns the earliest expiry time among the packed fields other than name, or 0 if there is none.
 func (h *Hash) soonestBut(name []byte) (at int64) {
 	h.elements.each(0, func(element []byte) bool {
 		f := decodeField(element)
@@ -276,7 +272,7 @@ func (h *Hash) soonestBut(name []byte) (at int64) {
 	return at
 }
 
-// gatherTimes notes the times of all fields, when they have come into a tree.
+// gatherTimes builds the expiry index after the hash has been converted to a tree.
 func (h *Hash) gatherTimes() {
 	h.elements.each(0, func(element []byte) bool {
 		h.noteTime(decodeField(element))

@@ -2,10 +2,10 @@ package keyspace
 
 import "github.com/ringkv/ringkv/internal/kv/store"
 
-// List is elements in the order in which they were put.
+// List is the accessor for a list.
 type List struct {
 	collection
-	longer, shorter bool // it may have become, since it was opened or saved
+	longer, shorter bool // since the list was opened or last saved
 }
 
 // OpenList opens a key that holds a list, or does not exist.
@@ -17,28 +17,28 @@ func OpenList(st *store.Store, key []byte, it store.Item) (l List) {
 // Len returns the number of elements.
 func (l *List) Len() int { return l.elements.len() }
 
-// At returns element number i from 0, which must be there.
+// At returns the element at index i, which must be in range.
 func (l *List) At(i int) []byte { return l.elements.at(i) }
 
-// Each calls f for the elements from number i on until it returns false.
+// Each calls f for each element from index i onward until f returns false.
 func (l *List) Each(i int, f func(element []byte) bool) { l.elements.each(i, f) }
 
-// EachBack is Each from number i, which must be there, down to the first.
+// EachBack is like Each but iterates backward from index i, which must be in range.
 func (l *List) EachBack(i int, f func(element []byte) bool) { l.elements.eachBack(i, f) }
 
-// Insert puts an element before number i, or at the end if i is the length.
+// Insert inserts an element before index i, or at the end if i equals Len.
 func (l *List) Insert(i int, element []byte) {
 	l.changed, l.longer = true, true
 	l.elements.insert(i, element)
 }
 
-// Replace puts another element in the place of number i, which must be there.
+// Replace replaces the element at index i, which must be in range.
 func (l *List) Replace(i int, element []byte) {
 	l.changed, l.longer, l.shorter = true, true, true
 	l.elements.replace(i, element)
 }
 
-// Remove takes n elements out, from number i on. They must be there.
+// Remove removes n elements starting at index i. All of them must exist.
 func (l *List) Remove(i, n int) {
 	if n > 0 {
 		l.changed, l.shorter = true, true
@@ -46,10 +46,10 @@ func (l *List) Remove(i, n int) {
 	}
 }
 
-// fewToCopy: it takes longer to copy an element than to take so many neighbours out.
+// fewToCopy is roughly how many adjacent elements can be removed in the time it takes to copy one.
 const fewToCopy = 32
 
-// Keep takes all elements out but n from number i on, which must be there.
+// Keep removes all elements except the n starting at index i, which must exist.
 func (l *List) Keep(i, n int) {
 	end, length := i+n, l.Len()
 	if !l.elements.large || n > length/fewToCopy {
@@ -57,7 +57,7 @@ func (l *List) Keep(i, n int) {
 		l.Remove(0, i)
 		return
 	}
-	// To copy those few is quicker; the store gives the rest up bit by bit.
+	// Copying the few remaining elements is faster. The store reclaims the old tree incrementally.
 	l.Save()
 	kept := OpenList(l.st, l.key, store.Item{})
 	if n == 0 {
@@ -74,16 +74,16 @@ func (l *List) Keep(i, n int) {
 	*l = kept
 }
 
-// A list is called long from longBytes on until it has no more than half of them.
+// A list counts as long once it exceeds longBytes, and until it shrinks to half of that.
 const (
 	markLong  = 1
 	longBytes = 8 << 10
 )
 
-// IsLong tells whether the list has many bytes, or had not long ago.
+// IsLong reports whether the list counts as long; see longBytes.
 func (l *List) IsLong() bool { return l.Mark() == markLong }
 
-// Encoding returns how Redis would keep the list.
+// Encoding returns the encoding that Redis would use for the list.
 func (l *List) Encoding() string {
 	if l.IsLong() {
 		return "quicklist"
@@ -91,7 +91,7 @@ func (l *List) Encoding() string {
 	return "listpack"
 }
 
-// Save makes the store have what was changed.
+// Save writes the modifications to the store.
 func (l *List) Save() {
 	if l.changed {
 		l.SetMark(l.mark())
@@ -100,7 +100,7 @@ func (l *List) Save() {
 	l.collection.Save()
 }
 
-// mark looks at the elements only if the list may have become long, or short, by what has changed.
+// mark computes the list's Mark. It measures the elements only if the modifications could have changed the result.
 func (l *List) mark() uint8 {
 	limit := longBytes
 	switch {

@@ -30,7 +30,7 @@ func TestAListKeepsAnyStretch(t *testing.T) {
 			for _, element := range model {
 				l.Insert(l.Len(), []byte(element))
 			}
-			if saved { // or not: both must do
+			if saved { // Trim must work on both saved and unsaved lists
 				l.Save()
 			}
 			l.Keep(from, n)
@@ -46,8 +46,8 @@ func TestAListKeepsAnyStretch(t *testing.T) {
 	p.end()
 }
 
-// TestAListIsLongByItsBytes looks at the encoding after changes of all kinds: a list is long from 8 KiB
-// on, until it has no more than half of that.
+// TestAListIsLongByItsBytes checks the encoding after random changes. A list is long once it exceeds 8 KiB, and until
+// it shrinks to half of that.
 func TestAListIsLongByItsBytes(t *testing.T) {
 	st, random := store.New(1), rand.New(rand.NewPCG(3, 4))
 	wasLong, turns := false, 0

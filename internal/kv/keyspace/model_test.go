@@ -14,8 +14,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// pair is a store and another one to which the same is done, but which goes through a snapshot
-// now and then: as a replica that was restored.
+// pair holds two stores that receive the same operations. The second is occasionally rebuilt from a snapshot, like a
+// restored replica.
 type pair struct {
 	t        *testing.T
 	random   *rand.Rand
@@ -34,14 +34,15 @@ func (p *pair) item(st *store.Store, key string) store.Item {
 	return it
 }
 
-// both does the same to both stores, which must answer alike.
+// both applies f to both stores and requires equal results.
 func (p *pair) both(f func(st *store.Store) any) any {
 	x, y := f(p.a), f(p.b)
 	require.Equal(p.t, x, y)
 	return x
 }
 
-// disturb restores one of the stores, or looks at a snapshot that was there while all changed.
+// disturb randomly restores b from a snapshot of a, opens a snapshot, or checks that the open snapshot is unaffected by
+// later writes.
 func (p *pair) disturb() {
 	var b bytes.Buffer
 	switch p.random.IntN(3) {
@@ -72,7 +73,7 @@ func (p *pair) disturb() {
 	require.Equal(p.t, p.a.Revision(), p.b.Revision())
 }
 
-// end deletes everything: nothing may be left of it.
+// end deletes all keys and checks that no memory is still accounted for.
 func (p *pair) end() {
 	p.b.Clear()
 	for _, key := range []string{"k", "copy", "renamed"} {

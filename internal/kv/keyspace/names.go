@@ -7,16 +7,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tree"
 )
 
-// names finds elements by name in a sequence that has each name once: the fields of a hash,
-// the members of a set.
+// names looks up elements by name in a sequence of uniquely named elements, such as hash fields or set members.
 type names struct{ *sequence }
 
-// found is where a name is, or would be, until the next change.
+// found is the position at which a name is or would be inserted. It is valid until the next change.
 type found struct {
-	element []byte // nil: it is not there
-	// packed
+	element []byte // nil if the name was not found
+	// The byte range in a packed sequence.
 	from, to int
-	// in a tree
+	// The position in a tree.
 	place tree.Place
 }
 
@@ -30,7 +29,7 @@ func (n names) name(element []byte) []byte {
 	return element
 }
 
-// find looks for a name. f is filled in, which is large.
+// find searches for name and reports whether it exists. The result is large, so it is written to f.
 func (n names) find(name []byte, f *found) bool {
 	f.element = nil
 	if !n.large {
@@ -51,7 +50,7 @@ func (n names) find(name []byte, f *found) bool {
 	return true
 }
 
-// put puts an element where its name was looked for last. It must not lie in the store.
+// put inserts or replaces the element at the position set by the last find. element must not alias the store's memory.
 func (n names) put(f *found, element []byte) {
 	if !n.large {
 		if len(n.packed)-(f.to-f.from)+tree.ElementSize(len(element)) <= maxPacked {
@@ -72,7 +71,7 @@ func (n names) put(f *found, element []byte) {
 	n.tree.Insert(&f.place, element)
 }
 
-// drop takes out what was found.
+// drop removes the element located by find.
 func (n names) drop(f *found) {
 	if n.large {
 		n.tree.Remove(&f.place)
@@ -81,17 +80,17 @@ func (n names) drop(f *found) {
 	n.edit(f.from, f.to, nil, false)
 }
 
-// Cursors of a scan through a large collection are the top bits of the names' hashes, so that
-// clients which keep numbers as floating point keep them whole.
+// The scan cursor of a large collection is the top 48 bits of a name's hash, so that clients that use floating-point
+// numbers can represent it exactly.
 const cursorShift = 64 - 48
 
-// scan calls f for about count elements, or until it returns false, and returns the cursor to go on with; 0
-// begins and ends a scan. What is there all the time is seen, whatever is changed meanwhile.
+// scan calls f for about count elements, or until f returns false, and returns the next cursor. A scan starts and ends
+// with cursor 0. It visits every element that exists throughout, despite changes between calls.
 func (n names) scan(cursor uint64, count int, f func(element []byte) bool) (next uint64) {
 	if !n.large {
 		n.each(0, func(element []byte) bool {
 			f(element)
-			return true // they are so few that all come at once
+			return true // a packed sequence is returned in one call
 		})
 		return 0
 	}
@@ -103,7 +102,7 @@ func (n names) scan(cursor uint64, count int, f func(element []byte) bool) (next
 	for more := n.tree.Settle(&place); more; more = n.tree.Next(&place) {
 		element := place.Element()
 		at := n.tree.Order.HashOf(n.name(element)) >> cursorShift
-		if count <= 0 && at != cursor { // those that share a cursor come together
+		if count <= 0 && at != cursor { // elements that share a cursor are returned in the same call
 			return at
 		}
 		if count--; !f(element) {

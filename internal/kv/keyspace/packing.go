@@ -7,9 +7,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// Packing are the settings by which Redis chooses how to keep a collection, with its defaults. Clients can change
-// them, for all partitions: see store.Settings. Here they decide nothing but what OBJECT ENCODING says, and how many entries
-// go at once from a stream that is trimmed with ~.
+// Packing maps the Redis settings that select a collection's encoding to their defaults. Clients can change them for
+// all partitions; see store.Settings. In ringkv they affect only the result of OBJECT ENCODING and the granularity of
+// trimming a stream with ~.
 var Packing = map[string]int{
 	"hash-max-listpack-entries": maxListedFields,
 	"hash-max-listpack-value":   maxListedFieldBytes,
@@ -22,7 +22,7 @@ var Packing = map[string]int{
 	"zset-max-listpack-value":   maxListedSize,
 }
 
-// packing reads these settings. changed: one that was read is not the default.
+// packing reads the encoding settings. changed records whether any setting read so far has been overridden.
 type packing struct {
 	st      *store.Store
 	changed bool
@@ -37,8 +37,8 @@ func (p *packing) setting(name string) int {
 	return n
 }
 
-// EncodingBySettings returns how Redis would keep the hash by the settings that are in force. Where they were changed it looks at
-// the fields that are there now, since nobody has looked while they came.
+// EncodingBySettings returns the encoding that Redis would use for the hash under the current settings. The Mark tracks
+// only the defaults, so with other settings it inspects the current fields.
 func (h *Hash) EncodingBySettings() string {
 	p := packing{st: h.st}
 	most, size := p.setting("hash-max-listpack-entries"), p.setting("hash-max-listpack-value")
@@ -59,7 +59,7 @@ func (h *Hash) EncodingBySettings() string {
 	return encoding
 }
 
-// EncodingBySettings returns how Redis would keep the set by the settings that are in force, as that of a Hash does.
+// EncodingBySettings is like Hash.EncodingBySettings for a set.
 func (s *Set) EncodingBySettings() string {
 	p := packing{st: s.st}
 	integers, most, size := p.setting("set-max-intset-entries"), p.setting("set-max-listpack-entries"), p.setting("set-max-listpack-value")
@@ -67,7 +67,7 @@ func (s *Set) EncodingBySettings() string {
 		return s.Encoding()
 	}
 	if s.Mark() == asList {
-		integers = 0 // there was something else in it
+		integers = 0 // the set has held a non-integer
 	}
 	integers, most = min(integers, math.MaxInt-1), min(most, math.MaxInt-1)
 	n := 0
@@ -90,7 +90,7 @@ func (s *Set) EncodingBySettings() string {
 	return "hashtable"
 }
 
-// EncodingBySettings returns how Redis would keep the sorted set by the settings that are in force, as that of a Hash does.
+// EncodingBySettings is like Hash.EncodingBySettings for a sorted set.
 func (s *SortedSet) EncodingBySettings() string {
 	p := packing{st: s.st}
 	most, size := p.setting("zset-max-listpack-entries"), p.setting("zset-max-listpack-value")
@@ -108,15 +108,15 @@ func (s *SortedSet) EncodingBySettings() string {
 	return encoding
 }
 
-// EncodingBySettings returns how Redis would keep the list by the settings that are in force, as that of a Hash does.
+// EncodingBySettings is like Hash.EncodingBySettings for a list.
 func (l *List) EncodingBySettings() string {
-	const header, each = 7, 2 // about what a listpack has beside the elements
+	const header, each = 7, 2 // approximate listpack overhead
 	p := packing{st: l.st}
 	most, bytes := p.setting("list-max-listpack-size"), 8<<10
 	if !p.changed {
 		return l.Encoding()
 	}
-	if most < 0 { // a class of sizes from 4 to 64 KiB
+	if most < 0 { // a size class from 4 to 64 KiB
 		most, bytes = math.MaxInt, 2<<10<<min(-most, 5)
 	}
 	if l.Len() > max(most, 1) {
@@ -133,7 +133,7 @@ func (l *List) EncodingBySettings() string {
 	return "listpack"
 }
 
-// NodeEntries returns of how many entries Redis would make each part of the stream.
+// NodeEntries returns the number of entries that Redis would store per stream node.
 func (s *Stream) NodeEntries() int {
 	const most = 1 << 20
 	p := packing{st: s.st}

@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// disorder changes one of a few keys in some way.
+// disorder applies a random mutation to one of a few keys.
 func disorder(random *rand.Rand, st *store.Store) {
 	key, other := fmt.Appendf(nil, "key%d", random.IntN(6)), fmt.Appendf(nil, "key%d", random.IntN(6))
 	it, there := st.Get(key)
@@ -78,7 +78,7 @@ func TestARollbackLeavesNoTrace(t *testing.T) {
 			}
 			if p.random.IntN(3) > 0 {
 				p.a.Rollback()
-			} else { // the other one does the same
+			} else { // commit, and bring the other store up to date
 				p.a.Commit()
 				p.b = restored(t, p.a)
 			}

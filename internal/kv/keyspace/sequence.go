@@ -5,11 +5,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tree"
 )
 
-// sequence is elements in an order, packed or in a tree.
+// sequence is an ordered sequence of elements, either packed or in a tree.
 type sequence struct {
 	packed tree.Elements
-	own    bool // packed is a copy, which may be changed
-	// lender has room for the copy; nil: it is allocated.
+	own    bool // packed is a private copy that may be modified
+	// lender provides the buffer for that copy. If it is nil, the buffer is allocated.
 	lender *store.Store
 	tree   tree.Tree
 	large  bool
@@ -22,8 +22,7 @@ func (s *sequence) len() int {
 	return s.packed.Len()
 }
 
-// edit replaces what is between two offsets of the packed elements by an element, or by
-// nothing.
+// edit replaces the packed bytes between two offsets with element, or removes them if put is false.
 func (s *sequence) edit(from, to int, element []byte, put bool) {
 	if !s.own {
 		var room tree.Elements
@@ -37,7 +36,7 @@ func (s *sequence) edit(from, to int, element []byte, put bool) {
 	s.packed = s.packed.Splice(from, to, element, put)
 }
 
-// grow puts the elements into a tree, each where its order wants it.
+// grow moves the packed elements into a tree, in the tree's order.
 func (s *sequence) grow() {
 	for offset := 0; offset < len(s.packed); {
 		var element []byte
@@ -52,7 +51,7 @@ func (s *sequence) grow() {
 	s.packed, s.own, s.large = nil, false, true
 }
 
-// at returns element number i, which must be there.
+// at returns the element at index i, which must be in range.
 func (s *sequence) at(i int) []byte {
 	if s.large {
 		p := s.tree.At(uint32(i))
@@ -63,7 +62,7 @@ func (s *sequence) at(i int) []byte {
 	return element
 }
 
-// insert puts an element before number i, or at the end.
+// insert inserts an element before index i, or at the end if i equals the length.
 func (s *sequence) insert(i int, element []byte) {
 	if !s.large && len(s.packed)+tree.ElementSize(len(element)) > maxPacked {
 		s.grow()
@@ -77,7 +76,7 @@ func (s *sequence) insert(i int, element []byte) {
 	s.edit(offset, offset, element, true)
 }
 
-// replace puts another element in the place of number i.
+// replace replaces the element at index i.
 func (s *sequence) replace(i int, element []byte) {
 	if s.large {
 		p := s.tree.At(uint32(i))
@@ -93,7 +92,7 @@ func (s *sequence) replace(i int, element []byte) {
 	}
 }
 
-// remove takes n elements out, from number i on.
+// remove removes n elements starting at index i.
 func (s *sequence) remove(i, n int) {
 	if s.large {
 		s.tree.RemoveRange(uint32(i), uint32(n))
@@ -104,7 +103,7 @@ func (s *sequence) remove(i, n int) {
 	s.edit(from, to, nil, false)
 }
 
-// each calls f for the elements from number i on until it returns false.
+// each calls f for each element from index i onward until f returns false.
 func (s *sequence) each(i int, f func(element []byte) bool) {
 	if s.large {
 		s.tree.Each(uint32(i), f)
@@ -118,7 +117,7 @@ func (s *sequence) each(i int, f func(element []byte) bool) {
 	}
 }
 
-// eachBack is each from number i, which must be there, down to 0.
+// eachBack is like each but iterates backward from index i, which must be in range.
 func (s *sequence) eachBack(i int, f func(element []byte) bool) {
 	if s.large {
 		s.tree.EachBack(uint32(i), f)

@@ -2,7 +2,7 @@ package keyspace
 
 import "github.com/ringkv/ringkv/internal/kv/store"
 
-// Set is members, each once. Its Mark says how Redis would keep it: see Encoding.
+// Set is the accessor for a set. Its Mark records the Redis encoding; see Encoding.
 type Set struct{ collection }
 
 // OpenSet opens a key that holds a set, or does not exist.
@@ -16,14 +16,13 @@ func (s *Set) names() names { return names{&s.elements} }
 // Len returns the number of members.
 func (s *Set) Len() int { return s.elements.len() }
 
-// Has tells whether there is such a member.
+// Has reports whether member is in the set.
 func (s *Set) Has(member []byte) bool {
 	var f found
 	return s.names().find(member, &f)
 }
 
-// Add adds a member and tells whether it is new. The member must not lie in this set's memory;
-// that of other keys does.
+// Add adds a member and reports whether it is new. member may alias the memory of other keys, but not of this set.
 func (s *Set) Add(member []byte) bool {
 	var f found
 	if s.names().find(member, &f) {
@@ -35,7 +34,7 @@ func (s *Set) Add(member []byte) bool {
 	return true
 }
 
-// Remove takes a member out and tells whether it was there.
+// Remove removes a member and reports whether it existed.
 func (s *Set) Remove(member []byte) bool {
 	var f found
 	if !s.names().find(member, &f) {
@@ -46,20 +45,20 @@ func (s *Set) Remove(member []byte) bool {
 	return true
 }
 
-// At returns member number i, in the set's own order. It must be there.
+// At returns the member at index i in iteration order. i must be in range.
 func (s *Set) At(i int) []byte { return s.elements.at(i) }
 
-// RemoveAt takes out member number i, which must be there.
+// RemoveAt removes the member at index i, which must be in range.
 func (s *Set) RemoveAt(i int) {
 	s.changed = true
 	s.elements.remove(i, 1)
 }
 
-// Each calls f for the members from number i on until it returns false.
+// Each calls f for each member from index i onward until f returns false.
 func (s *Set) Each(i int, f func(member []byte) bool) { s.elements.each(i, f) }
 
-// Scan calls f for about count members, or until it returns false, and returns the cursor to go on with; 0
-// begins and ends a scan. What is there all the time is seen, whatever is changed meanwhile.
+// Scan calls f for about count members, or until f returns false, and returns the next cursor. A scan starts and ends
+// with cursor 0. It visits every member that exists throughout, despite changes between calls.
 func (s *Set) Scan(cursor uint64, count int, f func(member []byte) bool) (next uint64) {
 	return s.names().scan(cursor, count, f)
 }

@@ -2,10 +2,10 @@ package keyspace
 
 import "github.com/ringkv/ringkv/internal/kv/tree"
 
-// sampled is how many elements tell how long the others are.
+// sampled is the number of elements sampled to estimate the size of a large collection.
 const sampled = 64
 
-// bytes returns about how many bytes the elements take.
+// bytes estimates the total size of the elements.
 func (s *sequence) bytes() int64 {
 	if !s.large {
 		return int64(len(s.packed))
@@ -19,13 +19,13 @@ func (s *sequence) bytes() int64 {
 	return sum * int64(s.len()) / n
 }
 
-// Bytes returns about how many bytes the members take.
+// Bytes estimates the total size of the members.
 func (s *Set) Bytes() int64 { return s.elements.bytes() }
 
-// Bytes returns about how many bytes the members and their scores take.
+// Bytes estimates the total size of the members and their scores.
 func (s *SortedSet) Bytes() int64 {
 	if s.elements.large {
-		return 2 * s.elements.bytes() // both trees have them
+		return 2 * s.elements.bytes() // each element is in both trees
 	}
 	return s.elements.bytes()
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tree"
 )
 
-// SortedSet is members with a score each, in the order of the scores, and of the members where
-// those are equal. Its Mark says how Redis would keep it: see Encoding.
+// SortedSet is the accessor for a sorted set, which is ordered by score and then by member. Its Mark records the Redis
+// encoding; see Encoding.
 type SortedSet struct {
 	collection
-	members tree.Tree // of a large one: the same elements, by the members' hashes
+	members tree.Tree // for a large set, the same elements ordered by member hash
 }
 
 // OpenSortedSet opens a key that holds a sorted set, or does not exist.
@@ -31,14 +31,14 @@ func appendElement(dst, member []byte, score float64) []byte {
 // Len returns the number of members.
 func (s *SortedSet) Len() int { return s.elements.len() }
 
-// names finds members, of a large set in the tree that is sorted by them.
+// names returns the index by member, which for a large set is the members tree.
 func (s *SortedSet) names() names {
 	return names{&sequence{tree: s.members, packed: s.elements.packed, large: s.elements.large}}
 }
 
 func (s *SortedSet) find(member []byte, at *found) bool { return s.names().find(member, at) }
 
-// Score returns the score of a member, and whether it is there.
+// Score returns the score of a member and whether the member exists.
 func (s *SortedSet) Score(member []byte) (float64, bool) {
 	var at found
 	if !s.find(member, &at) {
@@ -47,15 +47,14 @@ func (s *SortedSet) Score(member []byte) (float64, bool) {
 	return tree.Score(at.element), true
 }
 
-// Put gives a member a score, which is a number. The member must not lie in this sorted set's
-// memory; that of other keys does.
+// Put sets the score of a member, adding it if necessary. score must not be NaN. member may alias the memory of other
+// keys, but not of this sorted set.
 func (s *SortedSet) Put(member []byte, score float64) {
 	s.Update(member, func(float64, bool) (float64, bool) { return score, true })
 }
 
-// Update gives a member the score that choose returns, which gets the one that it has, if it is
-// there; or leaves it if choose returns false. It tells whether something has changed. For the
-// member the same holds as for Put.
+// Update calls choose with the member's current score, if any, and stores the score it returns unless put is false. It
+// reports whether the set changed. member is subject to the same restriction as in Put.
 func (s *SortedSet) Update(member []byte, choose func(old float64, isThere bool) (score float64, put bool)) (changed bool) {
 	var at found
 	old, isThere := 0.0, s.find(member, &at)
@@ -80,7 +79,7 @@ func (s *SortedSet) Update(member []byte, choose func(old float64, isThere bool)
 	return true
 }
 
-// putLarge puts an element into both trees, in place of the one that was found, or where it was looked for.
+// putLarge inserts or replaces an element in both trees, given the result of searching for its member.
 func (s *SortedSet) putLarge(at *found, element []byte) {
 	if at.element == nil {
 		s.members.Insert(&at.place, element)
@@ -107,7 +106,7 @@ func (s *SortedSet) putPacked(at *found, element []byte) {
 	s.elements.edit(offset, offset, element, true)
 }
 
-// grow puts the elements into trees.
+// grow moves the packed elements into the two trees.
 func (s *SortedSet) grow() {
 	s.elements.grow()
 	s.elements.each(0, func(element []byte) bool {
@@ -117,14 +116,14 @@ func (s *SortedSet) grow() {
 	})
 }
 
-// memberPlace returns where an element is, or would be, in the tree that is sorted by members.
+// memberPlace returns the position of an element, or its insertion point, in the members tree.
 func (s *SortedSet) memberPlace(element []byte) tree.Place {
 	var room [128]byte
 	p, _ := s.members.Seek(s.members.Order.AppendKey(room[:0], element))
 	return p
 }
 
-// rank returns how many elements are before one, which may be there or not.
+// rank returns the number of elements that sort before element, which need not exist.
 func (s *SortedSet) rank(element []byte) int {
 	if s.elements.large {
 		p, _ := s.elements.tree.Seek(element)
@@ -140,7 +139,7 @@ func (s *SortedSet) rank(element []byte) int {
 	return n
 }
 
-// Remove takes a member out and tells whether it was there.
+// Remove removes a member and reports whether it existed.
 func (s *SortedSet) Remove(member []byte) bool {
 	var at found
 	if !s.find(member, &at) {
@@ -157,7 +156,7 @@ func (s *SortedSet) Remove(member []byte) bool {
 	return true
 }
 
-// RemoveRange takes n members out, from number i on. They must be there.
+// RemoveRange removes n members starting at rank i. All of them must exist.
 func (s *SortedSet) RemoveRange(i, n int) {
 	if n <= 0 {
 		return
@@ -175,7 +174,7 @@ func (s *SortedSet) RemoveRange(i, n int) {
 	s.elements.remove(i, n)
 }
 
-// Rank returns how many members are before one, its score, and whether it is there.
+// Rank returns the zero-based rank and the score of a member, and whether it exists.
 func (s *SortedSet) Rank(member []byte) (rank int, score float64, isThere bool) {
 	var at found
 	if !s.find(member, &at) {
@@ -184,7 +183,7 @@ func (s *SortedSet) Rank(member []byte) (rank int, score float64, isThere bool) 
 	return s.rank(at.element), tree.Score(at.element), true
 }
 
-// Below returns how many members have a lower score, or with orEqual one that is not higher.
+// Below returns the number of members with a score less than score, or less than or equal to it if orEqual is set.
 func (s *SortedSet) Below(score float64, orEqual bool) int {
 	if !orEqual {
 		return s.rank(tree.AppendScore(nil, score))
@@ -195,8 +194,8 @@ func (s *SortedSet) Below(score float64, orEqual bool) int {
 	return s.rank(tree.AppendScore(nil, math.Nextafter(score+0, math.Inf(1))))
 }
 
-// Before returns how many members are before a name, or with orEqual not after it. They must be in
-// the order of their names, as they are if all have the same score.
+// Before returns the number of members that sort before name, including name itself if orEqual is set. The members must
+// be in lexicographic order, as they are if all have the same score.
 func (s *SortedSet) Before(name []byte, orEqual bool) int {
 	n := s.Len()
 	if n == 0 {
@@ -212,34 +211,34 @@ func (s *SortedSet) Before(name []byte, orEqual bool) int {
 	}
 	element := slices.Concat(first, name)
 	if orEqual {
-		element = append(element, 0) // the next name there can be
+		element = append(element, 0) // the immediate successor of name
 	}
 	return s.rank(element)
 }
 
-// At returns member number i, which must be there, and its score.
+// At returns the member with rank i, which must be in range, and its score.
 func (s *SortedSet) At(i int) (member []byte, score float64) {
 	e := s.elements.at(i)
 	return e[tree.ScoreBytes:], tree.Score(e)
 }
 
-// Each calls f for the members from number i on until it returns false.
+// Each calls f for each member from rank i onward until f returns false.
 func (s *SortedSet) Each(i int, f func(member []byte, score float64) bool) {
 	s.elements.each(i, func(e []byte) bool { return f(e[tree.ScoreBytes:], tree.Score(e)) })
 }
 
-// EachBack is Each from number i, which must be there, down to the first.
+// EachBack is like Each but iterates backward from rank i, which must be in range.
 func (s *SortedSet) EachBack(i int, f func(member []byte, score float64) bool) {
 	s.elements.eachBack(i, func(e []byte) bool { return f(e[tree.ScoreBytes:], tree.Score(e)) })
 }
 
-// Scan calls f for about count members, or until it returns false, and returns the cursor to go on with; 0
-// begins and ends a scan. What is there all the time is seen, whatever is changed meanwhile.
+// Scan calls f for about count members, or until f returns false, and returns the next cursor. A scan starts and ends
+// with cursor 0. It visits every member that exists throughout, despite changes between calls.
 func (s *SortedSet) Scan(cursor uint64, count int, f func(member []byte, score float64) bool) (next uint64) {
 	return s.names().scan(cursor, count, func(e []byte) bool { return f(e[tree.ScoreBytes:], tree.Score(e)) })
 }
 
-// Save makes the store have what was changed.
+// Save writes the modifications to the store.
 func (s *SortedSet) Save() {
 	if s.changed {
 		s.c.Trees[1] = s.members.Root

@@ -9,7 +9,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// TestTheSizesOfAllKeysAddUp: to what the store counts, and of a very large collection nearly.
+// TestTheSizesOfAllKeysAddUp checks that the key sizes add up to the store's total. For a very large collection the
+// size is an estimate.
 func TestTheSizesOfAllKeysAddUp(t *testing.T) {
 	const indexEntry = 8
 	for _, test := range []struct {

@@ -7,32 +7,32 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tree"
 )
 
-// Stream is entries in the order of their IDs, and what groups of consumers have got of them. A stream
-// without entries is still there.
+// Stream is the accessor for a stream: its entries in ID order and the state of its consumer groups. Unlike other
+// collections, an empty stream still exists.
 //
-// The record begins with an element of its own, the head: numbers (see appendNumber), and the names of
-// fields that most entries have in common. The others are, in this order:
+// The key's record starts with a head element, which holds counters (see appendNumber) and the field names that most
+// entries share. The remaining elements are, in this order:
 //
-//	0 ...             of groups, see stream_group.go
-//	ID 0 values       an entry with those fields
-//	ID n fields       an entry with n others: each name and its value
+//	0 ...             consumer group state; see stream_group.go
+//	ID 0 values       an entry with the shared field names
+//	ID n fields       an entry with n other fields, as names and values
 type Stream struct {
 	collection
 	state StreamState
-	// length is how many entries there are, and numbered how many groups and consumers ever had a number.
+	// length is the number of entries. lastNumber is the last number assigned to a group or consumer.
 	length, numbered uint64
-	names            tree.Elements // of the fields in common
+	names            tree.Elements // the shared field names
 }
 
-// StreamState is what a stream knows beside its entries.
+// StreamState is the metadata of a stream.
 type StreamState struct {
-	// Last is the highest ID that it ever gave, and Deleted the highest whose entry was deleted by ID.
+	// Last is the highest ID ever assigned, and Deleted the highest ID that was explicitly deleted.
 	Last, Deleted ID
-	// Added is how many entries it ever had.
+	// Added is the number of entries ever added.
 	Added uint64
 }
 
-// maxCommonNames is how many bytes of names the head has at most: it is written with every change.
+// maxCommonNames limits the size of the shared field names, because the head is rewritten on every change.
 const maxCommonNames = 128
 
 // OpenStream opens a key that holds a stream, or does not exist.
@@ -60,7 +60,7 @@ func (s *Stream) head() []byte {
 	return append(appendNumber(b, s.state.Added), s.names...)
 }
 
-// Save makes the store have what was changed.
+// Save writes the modifications to the store.
 func (s *Stream) Save() {
 	if !s.changed {
 		return
@@ -73,34 +73,34 @@ func (s *Stream) Save() {
 	s.there, s.changed = true, false
 }
 
-// Discard gives up a stream that was begun and never saved.
+// Discard frees a new stream that was never saved.
 func (s *Stream) Discard() { s.elements.remove(0, s.elements.len()) }
 
 // Len returns the number of entries.
 func (s *Stream) Len() int { return int(s.length) }
 
-// Places returns how many elements there are, those of groups included.
+// Places returns the number of stored elements, including consumer group state.
 func (s *Stream) Places() int { return s.elements.len() }
 
-// Members returns how many groups and consumers there ever were.
+// Members returns the number of groups and consumers ever created.
 func (s *Stream) Members() int { return int(s.numbered) }
 
-// State returns what the stream knows beside its entries.
+// State returns the stream's metadata.
 func (s *Stream) State() StreamState { return s.state }
 
-// SetState changes that, also for a stream that is not there yet.
+// SetState replaces the stream's metadata. The stream need not exist yet.
 func (s *Stream) SetState(state StreamState) { s.state, s.changed = state, true }
 
-// StreamEntry is one of a stream. It lies in the store's memory.
+// StreamEntry is an entry of a stream. It aliases the store's memory.
 type StreamEntry struct {
 	ID ID
-	// Fields is how many there are.
+	// Fields is the number of fields.
 	Fields int
-	names  tree.Elements // of all of them; nil: each is before its value
+	names  tree.Elements // the shared field names, or nil if body holds names too
 	body   tree.Elements
 }
 
-// Each calls f for the fields.
+// Each calls f for each field.
 func (e *StreamEntry) Each(f func(name, value []byte)) {
 	var name, value []byte
 	for names, at, offset := e.names, 0, 0; offset < len(e.body); {
@@ -124,7 +124,7 @@ func (s *Stream) entry(element []byte) StreamEntry {
 	return e
 }
 
-// Add adds an entry, whose ID is above all that the stream gave. The fields are names and values in turn.
+// Add appends an entry. id must be greater than every ID assigned before. fields alternates names and values.
 func (s *Stream) Add(id ID, fields [][]byte) {
 	if s.length == 0 {
 		s.names = commonNames(fields)
@@ -175,16 +175,16 @@ func (s *Stream) hasCommonNames(fields [][]byte) bool {
 	return offset == len(s.names)
 }
 
-// first is the number of the element that is the first entry.
+// first returns the element index of the first entry.
 func (s *Stream) first() int { return s.elements.len() - int(s.length) }
 
-// seek returns the number of the first element that is no entry below an ID, and the entry with it.
+// seek returns the element index at which id is or would be, and the entry's element if it exists.
 func (s *Stream) seek(id ID) (rank int, element []byte) {
 	var room [20]byte
 	return sorted{&s.elements}.seek(appendID(room[:0], id))
 }
 
-// Get returns an entry, and whether it is there.
+// Get returns the entry with the given ID and whether it exists.
 func (s *Stream) Get(id ID) (e StreamEntry, isThere bool) {
 	if _, element := s.seek(id); element != nil {
 		return s.entry(element), true
@@ -192,7 +192,7 @@ func (s *Stream) Get(id ID) (e StreamEntry, isThere bool) {
 	return StreamEntry{}, false
 }
 
-// Before returns how many entries are below an ID, or with orEqual not above it.
+// Before returns the number of entries with an ID less than id, or less than or equal to it if orEqual is set.
 func (s *Stream) Before(id ID, orEqual bool) int {
 	rank, element := s.seek(id)
 	if orEqual && element != nil {
@@ -201,7 +201,7 @@ func (s *Stream) Before(id ID, orEqual bool) int {
 	return rank - s.first()
 }
 
-// Each calls f for the entries from an ID on, until it returns false.
+// Each calls f for each entry with an ID of at least from, until f returns false.
 func (s *Stream) Each(from ID, f func(*StreamEntry) bool) {
 	rank, _ := s.seek(from)
 	s.elements.each(rank, func(element []byte) bool {
@@ -210,7 +210,7 @@ func (s *Stream) Each(from ID, f func(*StreamEntry) bool) {
 	})
 }
 
-// EachFrom is Each from entry number i on.
+// EachFrom is like Each but starts at the entry with index i.
 func (s *Stream) EachFrom(i int, f func(*StreamEntry) bool) {
 	s.elements.each(s.first()+i, func(element []byte) bool {
 		e := s.entry(element)
@@ -218,7 +218,7 @@ func (s *Stream) EachFrom(i int, f func(*StreamEntry) bool) {
 	})
 }
 
-// EachBack is Each the other way: from an ID down to the first.
+// EachBack is like Each but iterates backward over the entries with an ID of at most from.
 func (s *Stream) EachBack(from ID, f func(*StreamEntry) bool) {
 	left := s.Before(from, true)
 	if left == 0 {
@@ -240,7 +240,7 @@ func (s *Stream) First() (id ID) {
 	return id
 }
 
-// Top returns the ID of the last entry, or 0-0 if there is none. The stream may have given higher ones.
+// Top returns the ID of the last entry, or 0-0 if there is none. It may be less than the highest ID ever assigned.
 func (s *Stream) Top() (id ID) {
 	s.EachBack(MaxID, func(e *StreamEntry) bool {
 		id = e.ID
@@ -249,7 +249,7 @@ func (s *Stream) Top() (id ID) {
 	return id
 }
 
-// Delete takes out an entry and tells whether it was there.
+// Delete removes an entry and reports whether it existed.
 func (s *Stream) Delete(id ID) bool {
 	var room [20]byte
 	if !(sorted{&s.elements}).take(appendID(room[:0], id)) {
@@ -263,7 +263,7 @@ func (s *Stream) Delete(id ID) bool {
 	return true
 }
 
-// DropFirst takes the first n entries out, which must be there.
+// DropFirst removes the first n entries, which must exist.
 func (s *Stream) DropFirst(n int) {
 	if n > 0 {
 		s.elements.remove(s.first(), n)

@@ -1,12 +1,13 @@
 package keyspace
 
-// HasGap tells whether an entry from an ID on was deleted, so that nobody can count by IDs.
+// HasGap reports whether an entry with an ID of at least from has been deleted, in which case read counters cannot be
+// derived from IDs.
 func (s *Stream) HasGap(from ID) bool {
 	deleted := s.state.Deleted
 	return s.length > 0 && deleted != (ID{}) && from.Compare(deleted) <= 0
 }
 
-// AddedUpTo returns how many entries the stream ever had up to an ID; -1: nobody can tell.
+// AddedUpTo returns the number of entries ever added up to and including id, or -1 if that cannot be determined.
 func (s *Stream) AddedUpTo(id ID) int64 {
 	added, first := int64(s.state.Added), s.First()
 	switch c := id.Compare(s.state.Last); {
@@ -30,7 +31,7 @@ func (s *Stream) AddedUpTo(id ID) int64 {
 	return -1
 }
 
-// NotGot returns how many entries a group has not got yet; false: nobody can tell.
+// NotGot returns the number of entries not yet delivered to a group, and whether that number can be determined.
 func (s *Stream) NotGot(g *Group) (n int64, known bool) {
 	first, read := s.First(), g.Read
 	switch {

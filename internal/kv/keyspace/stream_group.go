@@ -2,16 +2,16 @@ package keyspace
 
 import "bytes"
 
-// The elements of groups begin with a zero byte and one that says which they are, so they are before all
-// entries. Groups and consumers have a number each, which stands for them in the others:
+// Consumer group elements start with a zero byte, so they sort before all entries, followed by a tag. Each group and
+// consumer has a number by which other elements refer to it:
 //
-//	asGroup    name               a group: its number, Last, Read+1
-//	asConsumer group name         a consumer: its number, Seen, Active+1
-//	asName     group consumer     its name
-//	asPending  group ID           an entry that was given out: to whom, when, how often
-//	asOwned    group consumer ID  the same by consumer, without more
+//	tagGroup         name               a group: its number, Last, Read+1
+//	tagConsumer      group name         a consumer: its number, Seen, Active+1
+//	tagConsumerName  group consumer     the consumer's name
+//	tagPending       group ID           a pending entry: owner, delivery time, delivery count
+//	tagOwned         group consumer ID  an index of pending entries by consumer
 //
-// A name ends with the bytes 0 1, and a zero byte in it is 0 255, so names sort as they are.
+// To preserve sort order, a name is terminated by the bytes 0 1, and a zero byte in it is escaped as 0 255.
 const (
 	asGroup byte = 1 + iota
 	asConsumer
@@ -20,27 +20,28 @@ const (
 	asOwned
 )
 
-// Group is consumers that share the entries of a stream.
+// Group is a consumer group.
 type Group struct {
-	// Last is up to which ID it has got entries.
+	// Last is the ID of the last entry delivered to the group.
 	Last ID
-	// Read is how many those were, counted from the first that the stream ever had; -1: nobody knows.
+	// Read is the number of entries up to Last, counted from the first ever added, or -1 if unknown.
 	Read   int64
-	number uint64 // 0: it has none yet
+	number uint64 // 0 until the group is stored
 }
 
-// Consumer is one of a group.
+// Consumer is a member of a consumer group.
 type Consumer struct {
-	// Seen is when it last asked for something, and Active when it last got it, in milliseconds since
-	// the Unix epoch; -1: never.
+	// Seen is the time of the consumer's last attempted read, and Active that of its last successful one, or -1 if
+	// there was none. Both are in milliseconds since the Unix epoch.
 	Seen, Active int64
 	number       uint64
 }
 
-// Pending is an entry that a group got and has not acknowledged.
+// Pending is an entry that was delivered to a group but not acknowledged.
 type Pending struct {
 	ID ID
-	// Delivered is when it was given out last, in milliseconds since the Unix epoch, and Count how often.
+	// Delivered is the time of the last delivery in milliseconds since the Unix epoch, and Count the number of
+	// deliveries.
 	Delivered int64
 	Count     uint64
 	owner     uint64
@@ -63,7 +64,7 @@ func appendName(dst, name []byte) []byte {
 	return append(dst, 0, 1)
 }
 
-// name takes a name off the beginning.
+// name consumes and unescapes a name.
 func (b *numbers) name() []byte {
 	end := bytes.Index(*b, []byte{0, 1})
 	if end < 0 {
@@ -85,7 +86,7 @@ func (s *Stream) find(key []byte) (rest numbers, isThere bool) {
 	return numbers(element[len(key):]), true
 }
 
-// put puts an element, which is a key and numbers.
+// put stores an element that consists of key followed by numbers.
 func (s *Stream) put(key []byte, numbers ...uint64) {
 	element := bytes.Clone(key)
 	for _, n := range numbers {
@@ -101,8 +102,8 @@ func (s *Stream) take(key []byte) bool {
 	return taken
 }
 
-// eachWith calls f for what follows a beginning in the elements that have it, from a key on, until it
-// returns false.
+// eachWith iterates over the elements with the given prefix, starting at the key from, until f returns false. It passes
+// f the rest of each element after the prefix.
 func (s *Stream) eachWith(beginning, from []byte, f func(rest numbers) bool) {
 	rank, _ := sorted{&s.elements}.seek(from)
 	s.elements.each(rank, func(element []byte) bool {
@@ -111,7 +112,7 @@ func (s *Stream) eachWith(beginning, from []byte, f func(rest numbers) bool) {
 	})
 }
 
-// drop takes out all elements with a beginning.
+// drop removes all elements with the given prefix.
 func (s *Stream) drop(beginning []byte) {
 	if first, n := (sorted{&s.elements}).span(beginning); n > 0 {
 		s.elements.remove(first, n)
@@ -128,7 +129,7 @@ func groupOf(b numbers) Group {
 	return Group{number: b.next(), Last: b.id(), Read: int64(b.next()) - 1}
 }
 
-// Group returns a group, and whether it is there.
+// Group returns the named group and whether it exists.
 func (s *Stream) Group(name []byte) (g Group, isThere bool) {
 	b, isThere := s.find(appendName(keyOf(asGroup), name))
 	if isThere {
@@ -137,7 +138,7 @@ func (s *Stream) Group(name []byte) (g Group, isThere bool) {
 	return g, isThere
 }
 
-// PutGroup makes a group, or changes it.
+// PutGroup creates or updates a group.
 func (s *Stream) PutGroup(name []byte, g *Group) {
 	if g.number == 0 {
 		s.numbered++
@@ -146,7 +147,7 @@ func (s *Stream) PutGroup(name []byte, g *Group) {
 	s.put(appendName(keyOf(asGroup), name), g.number, g.Last.Ms, g.Last.Seq, uint64(g.Read+1))
 }
 
-// DropGroup takes a group out, with its consumers and all that waits for them.
+// DropGroup removes a group with its consumers and pending entries.
 func (s *Stream) DropGroup(name []byte, g *Group) {
 	for _, kind := range []byte{asConsumer, asName, asPending, asOwned} {
 		s.drop(keyOf(kind, g.number))
@@ -154,10 +155,10 @@ func (s *Stream) DropGroup(name []byte, g *Group) {
 	s.take(appendName(keyOf(asGroup), name))
 }
 
-// Groups returns how many groups there are.
+// Groups returns the number of groups.
 func (s *Stream) Groups() int { return s.count(keyOf(asGroup)) }
 
-// EachGroup calls f for the groups, in the order of their names, until it returns false.
+// EachGroup calls f for each group in name order until f returns false.
 func (s *Stream) EachGroup(f func(name []byte, g *Group) bool) {
 	all := keyOf(asGroup)
 	s.eachWith(all, all, func(b numbers) bool {
@@ -171,7 +172,7 @@ func consumerOf(b numbers) Consumer {
 	return Consumer{number: b.next(), Seen: int64(b.next()), Active: int64(b.next()) - 1}
 }
 
-// Consumer returns a consumer of a group, and whether it is there.
+// Consumer returns the named consumer of a group and whether it exists.
 func (s *Stream) Consumer(g *Group, name []byte) (c Consumer, isThere bool) {
 	b, isThere := s.find(appendName(keyOf(asConsumer, g.number), name))
 	if isThere {
@@ -180,7 +181,7 @@ func (s *Stream) Consumer(g *Group, name []byte) (c Consumer, isThere bool) {
 	return c, isThere
 }
 
-// PutConsumer makes a consumer, or changes it.
+// PutConsumer creates or updates a consumer.
 func (s *Stream) PutConsumer(g *Group, name []byte, c *Consumer) {
 	if c.number == 0 {
 		s.numbered++
@@ -191,8 +192,7 @@ func (s *Stream) PutConsumer(g *Group, name []byte, c *Consumer) {
 	s.put(appendName(keyOf(asConsumer, g.number), name), c.number, uint64(c.Seen), uint64(c.Active+1))
 }
 
-// DropConsumer takes a consumer out, and what waits for it to be acknowledged. It returns how much that
-// was.
+// DropConsumer removes a consumer and its pending entries, and returns the number of those entries.
 func (s *Stream) DropConsumer(g *Group, name []byte, c *Consumer) (pending int) {
 	var ids []ID
 	s.EachOwned(g, c, ID{}, func(p *Pending) bool {
@@ -208,10 +208,10 @@ func (s *Stream) DropConsumer(g *Group, name []byte, c *Consumer) (pending int) 
 	return len(ids)
 }
 
-// Consumers returns how many consumers a group has.
+// Consumers returns the number of consumers in a group.
 func (s *Stream) Consumers(g *Group) int { return s.count(keyOf(asConsumer, g.number)) }
 
-// EachConsumer calls f for the consumers of a group, in the order of their names, until it returns false.
+// EachConsumer calls f for each consumer of a group in name order until f returns false.
 func (s *Stream) EachConsumer(g *Group, f func(name []byte, c *Consumer) bool) {
 	all := keyOf(asConsumer, g.number)
 	s.eachWith(all, all, func(b numbers) bool {
@@ -221,13 +221,13 @@ func (s *Stream) EachConsumer(g *Group, f func(name []byte, c *Consumer) bool) {
 	})
 }
 
-// Owner returns the name of the consumer that an entry was given to.
+// Owner returns the name of the consumer that owns a pending entry.
 func (s *Stream) Owner(g *Group, p *Pending) []byte {
 	name, _ := s.find(keyOf(asName, g.number, p.owner))
 	return name
 }
 
-// Pending returns an entry that a group has not acknowledged, and whether it is one.
+// Pending returns the group's pending entry with the given ID and whether it exists.
 func (s *Stream) Pending(g *Group, id ID) (p Pending, isThere bool) {
 	b, isThere := s.find(keyOf(asPending, g.number, id.Ms, id.Seq))
 	if isThere {
@@ -236,7 +236,7 @@ func (s *Stream) Pending(g *Group, id ID) (p Pending, isThere bool) {
 	return p, isThere
 }
 
-// Deliver gives an entry to a consumer, whoever had it before.
+// Deliver records p as pending for consumer c, taking it from its previous owner if necessary.
 func (s *Stream) Deliver(g *Group, c *Consumer, p Pending) {
 	if old, isThere := s.Pending(g, p.ID); isThere && old.owner != c.number {
 		s.take(keyOf(asOwned, g.number, old.owner, p.ID.Ms, p.ID.Seq))
@@ -245,7 +245,7 @@ func (s *Stream) Deliver(g *Group, c *Consumer, p Pending) {
 	s.put(keyOf(asOwned, g.number, c.number, p.ID.Ms, p.ID.Seq))
 }
 
-// Acknowledge notes that a group is done with an entry, and tells whether it had it.
+// Acknowledge removes an entry from the group's pending entries and reports whether it was pending.
 func (s *Stream) Acknowledge(g *Group, id ID) bool {
 	p, isThere := s.Pending(g, id)
 	if isThere {
@@ -255,14 +255,13 @@ func (s *Stream) Acknowledge(g *Group, id ID) bool {
 	return isThere
 }
 
-// Unacknowledged returns how many entries a group has not acknowledged.
+// Unacknowledged returns the number of pending entries of a group.
 func (s *Stream) Unacknowledged(g *Group) int { return s.count(keyOf(asPending, g.number)) }
 
-// Owned returns how many entries a consumer has not acknowledged.
+// Owned returns the number of pending entries of a consumer.
 func (s *Stream) Owned(g *Group, c *Consumer) int { return s.count(keyOf(asOwned, g.number, c.number)) }
 
-// EachPending calls f for the entries that a group has not acknowledged, from an ID on, until it returns
-// false.
+// EachPending calls f for each pending entry of a group with an ID of at least from, until f returns false.
 func (s *Stream) EachPending(g *Group, from ID, f func(*Pending) bool) {
 	s.eachWith(keyOf(asPending, g.number), keyOf(asPending, g.number, from.Ms, from.Seq), func(b numbers) bool {
 		p := Pending{ID: b.id(), owner: b.next(), Delivered: int64(b.next()), Count: b.next()}
@@ -270,7 +269,7 @@ func (s *Stream) EachPending(g *Group, from ID, f func(*Pending) bool) {
 	})
 }
 
-// EachOwned is EachPending for those of one consumer.
+// EachOwned is like EachPending for the entries of one consumer.
 func (s *Stream) EachOwned(g *Group, c *Consumer, from ID, f func(*Pending) bool) {
 	s.eachWith(keyOf(asOwned, g.number, c.number), keyOf(asOwned, g.number, c.number, from.Ms, from.Seq), func(b numbers) bool {
 		p, _ := s.Pending(g, b.id())
@@ -278,7 +277,7 @@ func (s *Stream) EachOwned(g *Group, c *Consumer, from ID, f func(*Pending) bool
 	})
 }
 
-// LastPending returns the ID of the last entry that a group has not acknowledged, of which there is one.
+// LastPending returns the ID of the group's last pending entry. There must be one.
 func (s *Stream) LastPending(g *Group) ID {
 	beginning := keyOf(asPending, g.number)
 	first, n := sorted{&s.elements}.span(beginning)

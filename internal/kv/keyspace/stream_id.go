@@ -8,16 +8,16 @@ import (
 	"strings"
 )
 
-// ID names an entry of a stream: a time in milliseconds, and a number among those of that time.
+// ID identifies a stream entry by a time in milliseconds and a sequence number within that millisecond.
 type ID struct{ Ms, Seq uint64 }
 
 // MaxID is the highest ID.
 var MaxID = ID{math.MaxUint64, math.MaxUint64}
 
-// Compare returns -1, 0 or 1 as the ID is below another one, the same, or above it.
+// Compare returns -1, 0 or 1 if a is less than, equal to or greater than b.
 func (a ID) Compare(b ID) int { return cmp.Or(cmp.Compare(a.Ms, b.Ms), cmp.Compare(a.Seq, b.Seq)) }
 
-// Next returns the ID behind this one, or false if it is the highest.
+// Next returns the successor of a, or false if a is MaxID.
 func (a ID) Next() (ID, bool) {
 	switch {
 	case a == MaxID:
@@ -28,7 +28,7 @@ func (a ID) Next() (ID, bool) {
 	return ID{a.Ms, a.Seq + 1}, true
 }
 
-// Previous returns the ID before this one, or false if it is the lowest.
+// Previous returns the predecessor of a, or false if a is 0-0.
 func (a ID) Previous() (ID, bool) {
 	switch {
 	case a == ID{}:
@@ -39,12 +39,12 @@ func (a ID) Previous() (ID, bool) {
 	return ID{a.Ms, a.Seq - 1}, true
 }
 
-// Append adds the ID as clients write it.
+// Append appends the ID in its text form, ms-seq.
 func (a ID) Append(dst []byte) []byte {
 	return strconv.AppendUint(append(strconv.AppendUint(dst, a.Ms, 10), '-'), a.Seq, 10)
 }
 
-// ParseID reads an ID as Append writes it.
+// ParseID parses the text form produced by Append.
 func ParseID(text []byte) (id ID, ok bool) {
 	ms, seq, _ := strings.Cut(string(text), "-")
 	var badMs, badSeq error
@@ -53,9 +53,8 @@ func ParseID(text []byte) (id ID, ok bool) {
 	return id, badMs == nil && badSeq == nil
 }
 
-// The elements of a stream are made of numbers whose bytes sort as they do, and of which none begins
-// with a zero byte. A number up to maxShort is one byte. Others are a byte that says how many follow it,
-// big endian.
+// Stream elements use an order-preserving number encoding that never starts with a zero byte. A number up to maxShort
+// takes one byte. A larger one is a length byte followed by the big-endian value.
 const maxShort = 246
 
 func appendNumber(dst []byte, n uint64) []byte {
@@ -72,7 +71,7 @@ func appendNumber(dst []byte, n uint64) []byte {
 
 func appendID(dst []byte, id ID) []byte { return appendNumber(appendNumber(dst, id.Ms), id.Seq) }
 
-// numbers takes an element apart from its beginning. What is not there is 0.
+// numbers decodes an element from the front. Reading past the end yields 0.
 type numbers []byte
 
 func (b *numbers) next() (n uint64) {

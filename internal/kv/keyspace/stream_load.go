@@ -2,16 +2,16 @@ package keyspace
 
 import "github.com/ringkv/ringkv/internal/kv/store"
 
-// LoadStream returns the stream that begins with the head of a snapshot's record, for who reads that
-// element by element: see Load.
+// LoadStream returns a stream initialized from the head element of a snapshot record. Pass the remaining elements to
+// Load.
 func LoadStream(head []byte) Stream {
 	s := OpenStream(store.New(0), nil, store.Item{})
 	s.readHead(append([]byte{}, head...))
 	return s
 }
 
-// Load takes the next element. It returns an entry, which the stream does not keep. Others it does: when
-// all have come it has the groups.
+// Load consumes the next element. An entry is returned and not retained. Consumer group state is retained, so the
+// stream's groups are complete after the last element.
 func (s *Stream) Load(element []byte) (e StreamEntry, isEntry bool) {
 	if element[0] != 0 {
 		return s.entry(element), true

@@ -6,11 +6,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tree"
 )
 
-// sorted finds elements by how they begin, in a sequence that is in the order of its bytes. No two
-// begin with the same key, and no key begins with another one.
+// sorted looks up elements by key prefix in a bytewise ordered sequence. Keys must be unique, and no key may be a
+// prefix of another.
 type sorted struct{ *sequence }
 
-// seek returns how many elements are before a key, and the one that begins with it; nil: there is none.
+// seek returns the number of elements before key, and the element that starts with key, or nil.
 func (s sorted) seek(key []byte) (rank int, element []byte) {
 	if s.large {
 		p, _ := s.tree.Seek(key)
@@ -27,8 +27,8 @@ func (s sorted) seek(key []byte) (rank int, element []byte) {
 	return rank, element
 }
 
-// place returns between which offsets the packed element is that begins with a key. If there is none they
-// are the same, where it would be.
+// place returns the rank and byte range of the packed element that starts with key. If there is none, from and to are
+// both the insertion point.
 func (s sorted) place(key []byte) (rank, from, to int) {
 	for from < len(s.packed) {
 		element, next := s.packed.At(from)
@@ -44,8 +44,8 @@ func (s sorted) place(key []byte) (rank, from, to int) {
 	return rank, from, from
 }
 
-// put puts an element in the place of the one that begins with the same key, and tells whether there was
-// none. It must not lie in the store.
+// put inserts element or replaces the one with the same key, and reports whether it is new. element must not alias the
+// store's memory.
 func (s sorted) put(key, element []byte) (isNew bool) {
 	if !s.large {
 		_, from, to := s.place(key)
@@ -65,7 +65,7 @@ func (s sorted) put(key, element []byte) (isNew bool) {
 	return true
 }
 
-// take takes out the element that begins with a key, and tells whether it was there.
+// take removes the element that starts with key and reports whether it existed.
 func (s sorted) take(key []byte) bool {
 	if !s.large {
 		_, from, to := s.place(key)
@@ -82,7 +82,7 @@ func (s sorted) take(key []byte) bool {
 	return true
 }
 
-// span returns the number of the first element that has a beginning, and how many have it.
+// span returns the index of the first element with the given prefix and the number of such elements.
 func (s sorted) span(beginning []byte) (first, n int) {
 	first, _ = s.seek(beginning)
 	end := bytes.Clone(beginning)

@@ -13,9 +13,9 @@ import (
 
 var goldenFiles = map[Dialect]string{Legacy: "testdata/golden.txt", Standard: "testdata/golden-standard.txt"}
 
-// Replicas of different builds run the same scripts, so results and steps are those of the first build, for
-// ever. Who has to change them adds a format to the log (formats.Latest), and keeps what is here for
-// older entries. New scripts are added at the end; WRITE_GOLDEN=1 writes their results.
+// Replicas of different versions run the same scripts, so results and step counts must never change. Changing them
+// requires a new log format (formats.Latest), and the old behavior must remain for older entries. Add new scripts at
+// the end; WRITE_GOLDEN=1 records their results.
 func TestScriptsGiveWhatTheyAlwaysGave(t *testing.T) {
 	for d, file := range goldenFiles {
 		t.Run(file, func(t *testing.T) { compareWithGolden(t, d, file) })
@@ -48,7 +48,7 @@ func goldenRun(t *testing.T, m *Machine, d Dialect, source string) string {
 	return fmt.Sprintf("%q in %d steps", reply.Buf, m.meter.steps)
 }
 
-// A machine that has run other scripts gives what a new one does, to the step.
+// A reused machine must produce the same results and step counts as a new one.
 func TestTheOrderOfScriptsDoesNotMatter(t *testing.T) {
 	used := New()
 	for _, d := range []Dialect{Legacy, Standard, Legacy} {

@@ -6,7 +6,8 @@ import (
 	"github.com/yuin/gopher-lua/ast"
 )
 
-// analyzer walks a syntax tree in source order. It finds out what the script calls, and restores the name goto.
+// analyzer walks a syntax tree in source order, recording the commands that the script calls and restoring identifiers
+// named goto.
 type analyzer struct {
 	calls calls
 	alias gotoAlias
@@ -14,7 +15,8 @@ type analyzer struct {
 	err   error
 }
 
-// analyze returns what the statements call. If they are nested too deeply, that is unknown and it returns an error too.
+// analyze returns the commands that the statements call. If nesting is too deep, it returns an error and marks the
+// commands as unknown.
 func analyze(statements []ast.Stmt, alias gotoAlias) (*calls, error) {
 	a := &analyzer{alias: alias}
 	a.block(statements)
@@ -24,7 +26,8 @@ func analyze(statements []ast.Stmt, alias gotoAlias) (*calls, error) {
 	return &a.calls, nil
 }
 
-// descend reports whether there is room for one more level. The caller then decrements depth.
+// descend enters one more nesting level and reports whether the limit allows it. On success the caller must decrement
+// depth.
 func (a *analyzer) descend(line int) bool {
 	if a.depth == maxDepth && a.err == nil {
 		a.err = fmt.Errorf("%d: chunk has too many syntax levels", line)
@@ -98,7 +101,7 @@ func (a *analyzer) statement(s ast.Stmt) {
 	}
 }
 
-// expressions skips those that are nil.
+// expressions analyzes the non-nil expressions in list.
 func (a *analyzer) expressions(list ...ast.Expr) {
 	for _, e := range list {
 		if e != nil && a.descend(e.Line()) {

@@ -2,7 +2,7 @@ package lua
 
 import vm "github.com/yuin/gopher-lua"
 
-// Arguments of functions, converted as luaL_check* and luaL_opt* do. A wrong one raises an error.
+// These helpers convert function arguments as luaL_check* and luaL_opt* do, raising an error for an invalid one.
 
 func argText(L *vm.LState, n int) string {
 	s, ok := textual(L.Get(n))
@@ -22,7 +22,7 @@ func argNumber(L *vm.LState, n int) float64 {
 
 func argInteger(L *vm.LState, n int) int64 { return toInteger(argNumber(L, n)) }
 
-// argInt is an int of C: the lower 32 bits.
+// argInt returns argument n truncated to a 32-bit C int.
 func argInt(L *vm.LState, n int) int { return int(int32(argInteger(L, n))) }
 
 func argTable(L *vm.LState, n int) *vm.LTable {

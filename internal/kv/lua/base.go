@@ -8,7 +8,7 @@ import (
 	vm "github.com/yuin/gopher-lua"
 )
 
-// maxUnpack is how many values unpack returns at most.
+// maxUnpack is the maximum number of values that unpack returns.
 const maxUnpack = 8000
 
 func (m *Machine) baseLibrary() []entry {
@@ -61,7 +61,7 @@ func (m *Machine) collectGarbage(L *vm.LState) int {
 	return 1
 }
 
-// gcInfo returns how many KiB the script holds.
+// gcInfo returns the script's memory usage in KiB.
 func (m *Machine) gcInfo(L *vm.LState) int {
 	held, steps := m.held()
 	m.spend(L, int(steps))
@@ -125,7 +125,8 @@ func (m *Machine) getMetatable(L *vm.LState) int {
 	return 1
 }
 
-// shownMetatable returns a read-only stand-in for a metatable with this __index. The Legacy dialect makes a new one each time.
+// metatableProxy returns a read-only stand-in for a metatable with the given __index. The Legacy dialect creates a new
+// one on each call.
 func (m *Machine) shownMetatable(index vm.LValue) *vm.LTable {
 	if m.shownMetatables[index] == nil || m.dialect == Legacy {
 		shown := m.stacks[0].CreateTable(0, 1)
@@ -190,8 +191,7 @@ func toNumber(L *vm.LState) int {
 	return 1
 }
 
-// parseUnsigned reads a whole number as strtoul does: a negative one wraps around, one that is too large
-// becomes the largest.
+// parseUnsigned parses an integer as strtoul does: negative values wrap around and overflow saturates.
 func parseUnsigned(s string, base int) (uint64, bool) {
 	s, _, _ = strings.Cut(s, "\x00")
 	s = strings.TrimFunc(s, func(r rune) bool { return r < 128 && isSpace(byte(r)) })
@@ -240,7 +240,7 @@ func (m *Machine) toString(L *vm.LState) int {
 	return 1
 }
 
-// shown is the text of any value.
+// displayString formats v as tostring does, ignoring metamethods.
 func (m *Machine) shown(v vm.LValue) string {
 	switch v := v.(type) {
 	case vm.LString, vm.LNumber:
@@ -254,7 +254,8 @@ func (m *Machine) shown(v vm.LValue) string {
 	return fmt.Sprintf("%s: 0x%012x", v.Type(), m.identity(v))
 }
 
-// identity is what tostring shows for an address: the first object that is shown has the first one.
+// fakeAddress returns the address that tostring prints for v. Addresses are assigned in order of first use, so they are
+// deterministic.
 func (m *Machine) identity(v vm.LValue) int {
 	id, ok := m.identities[v]
 	if !ok {

@@ -37,7 +37,7 @@ func (m *Machine) bitLibrary() []entry {
 	}
 }
 
-// argBits rounds a number, and takes its lower 32 bits: they are the lowest ones of the sum with 2^52+2^51.
+// argBits rounds argument n and returns its low 32 bits. Adding 2^52+2^51 moves them to the bottom of the mantissa.
 func argBits(L *vm.LState, n int) uint32 {
 	return uint32(math.Float64bits(argNumber(L, n) + (1<<52 + 1<<51)))
 }

@@ -7,10 +7,11 @@ import (
 	vm "github.com/yuin/gopher-lua"
 )
 
-// An error says which variable was wrong, as in "attempt to index local 'x' (a nil value)". Its name is found
-// in the compiled code, as Lua does: which instruction gave the register its value?
+// Error messages name the offending variable, as in "attempt to index local 'x' (a nil value)". Like the reference
+// implementation, this file recovers the name from the bytecode by finding the instruction that last wrote the
+// register.
 
-// running returns the function of a script at a level of the stack, and the instruction that it executes.
+// luaFrameAt returns the Lua function at a stack level and its program counter, or nil if there is none.
 func running(L *vm.LState, level int) (*vm.LFunction, int) {
 	frame, ok := L.GetStack(level)
 	if !ok {
@@ -21,12 +22,12 @@ func running(L *vm.LState, level int) (*vm.LFunction, int) {
 	if err != nil || !ok || fn.IsG {
 		return nil, 0
 	}
-	// The library has the instruction, but no function that tells it.
+	// gopher-lua does not export the program counter.
 	pc := reflect.ValueOf(frame).Elem().FieldByName("frame").Elem().FieldByName("Pc")
 	return fn, int(pc.Int()) - 1
 }
 
-// instruction is one of gopher-lua's, whose layout opcode.go draws there.
+// instruction is a gopher-lua instruction. See opcode.go in that package for the encoding.
 type instruction uint32
 
 func (i instruction) op() int { return int(i >> 26) }
@@ -35,13 +36,13 @@ func (i instruction) b() int  { return int(i & 0x1ff) }
 func (i instruction) c() int  { return int(i>>9) & 0x1ff }
 func (i instruction) bx() int { return int(i & 0x3ffff) }
 
-// jump is how far a jump goes.
+// jump returns the signed offset of a jump instruction.
 func (i instruction) jump() int { return i.bx() - 0x1ffff }
 
-const constantBit = 1 << 8 // in b or c: it is no register
+const constantBit = 1 << 8 // in b or c: the operand is a constant
 
-// calledAs is the name under which the running function was called, and what that names: a global, a
-// field, a method, a local or an upvalue.
+// calledAs returns the name by which the running function was called and the kind of that name: global, field, method,
+// local or upvalue.
 func calledAs(L *vm.LState) (kind, name string) {
 	fn, pc := running(L, 1)
 	if fn == nil {
@@ -53,7 +54,7 @@ func calledAs(L *vm.LState) (kind, name string) {
 	return "", ""
 }
 
-// nameOf finds what the register held before an instruction.
+// nameOf returns the kind and name of the variable whose value is in register just before pc.
 func nameOf(d Dialect, fn *vm.LFunction, pc, register int) (kind, name string) {
 	if name := localName(d, fn, pc, register); name != "" {
 		return "local", name
@@ -81,7 +82,7 @@ func nameOf(d Dialect, fn *vm.LFunction, pc, register int) (kind, name string) {
 	return "", ""
 }
 
-// localName returns the variable that a register is, or nothing.
+// localName returns the name of the local variable in register, or "".
 func localName(d Dialect, fn *vm.LFunction, pc, register int) string {
 	if d == Legacy {
 		return legacyLocalName(fn, pc, register)
@@ -96,8 +97,8 @@ func localName(d Dialect, fn *vm.LFunction, pc, register int) string {
 	return ""
 }
 
-// legacyLocalName is localName for gopher-lua's compiler, which notes the end of a variable
-// under the number of its register; where two variables have had the same one, nobody knows which ended.
+// legacyLocalName is localName for gopher-lua's compiler, which records the end of a variable's scope by register
+// number. If two variables shared a register, their scopes are ambiguous and the result is "".
 func legacyLocalName(fn *vm.LFunction, pc, register int) string {
 	locals := fn.Proto.DbgLocals
 	for _, l := range locals {
@@ -112,8 +113,8 @@ func legacyLocalName(fn *vm.LFunction, pc, register int) string {
 	return locals[register].Name
 }
 
-// lastChange returns the instruction that gave a register its value, or -1. Code that a jump leaves out does
-// not count.
+// lastWrite returns the last instruction before pc that wrote register, or -1. It ignores code that a forward jump
+// skips.
 func lastChange(fn *vm.LFunction, pc, register int) int {
 	last := -1
 	for at := 0; at < pc; at++ {
@@ -125,7 +126,7 @@ func lastChange(fn *vm.LFunction, pc, register int) int {
 			}
 		case op == vm.OP_SETTABLE || op == vm.OP_SETTABLEKS || op == vm.OP_SETGLOBAL || op == vm.OP_SETUPVAL ||
 			op >= vm.OP_EQ && op <= vm.OP_TEST || op >= vm.OP_SETLIST && op <= vm.OP_CLOSE || op == vm.OP_RETURN:
-			// They change no register.
+			// These instructions write no register.
 		case i.a() == register || op == vm.OP_CALL && i.a() <= register ||
 			op == vm.OP_SELF && i.a()+1 == register || op == vm.OP_LOADNIL && i.a() <= register && register <= i.b():
 			last = at
@@ -141,8 +142,8 @@ func constant(fn *vm.LFunction, i int) string {
 	return "?"
 }
 
-// blame raises the error that Lua has for an operation on a value of the wrong type. The value came from
-// a register of the caller, or from none if that is negative.
+// operandError raises Lua's error for an operand of the wrong type. register is the caller's register that held v, or
+// negative if there is none.
 func blame(L *vm.LState, operation string, v vm.LValue, register int) {
 	what := "a " + v.Type().String() + " value"
 	if fn, pc := running(L, 1); fn != nil && register >= 0 && register < constantBit {
@@ -153,7 +154,8 @@ func blame(L *vm.LState, operation string, v vm.LValue, register int) {
 	fail(L, "attempt to %s %s", operation, what)
 }
 
-// withCulprit adds the variable's name to an error that the virtual machine raised itself, for an operation on a table.
+// withVariableName adds the variable's name to an error that the virtual machine itself raised for an operation on a
+// table.
 func withCulprit(L *vm.LState, problem vm.LValue) vm.LValue {
 	text, ok := problem.(vm.LString)
 	if !ok || machineOf(L).dialect == Legacy {
@@ -177,7 +179,8 @@ func withCulprit(L *vm.LState, problem vm.LValue) vm.LValue {
 	return problem
 }
 
-// argumentRegister is the caller's register of argument n, for functions that stand for an operation.
+// argumentRegister returns the caller's register for argument n, or -1. It is used by functions that implement an
+// operator.
 func argumentRegister(L *vm.LState, n int) int {
 	fn, pc := running(L, 1)
 	if fn == nil {

@@ -6,25 +6,25 @@ import (
 	"github.com/yuin/gopher-lua/ast"
 )
 
-// calls is what a script's text tells of the commands that it may call. It tells all if each is named where it is
-// called:
+// callAnalysis is the result of statically analyzing which commands a script may call. The result is complete only if
+// every call names its command with a string literal:
 //
 //	redis.call("GET", KEYS[1])
 //	local call = redis.call; call("GET", KEYS[1])
 //
-// ways counts the places from which commands can be reached at all, and plain those among them that are like
-// these. If there are others, nothing is known.
+// references counts the expressions through which a command could be reached, and resolved counts those that the
+// analysis understands. If the two differ, the script may call any command.
 type calls struct {
 	ways, plain int
-	names       []string        // of commands, as they are written
-	short       map[string]bool // variables that are redis.call or redis.pcall
+	names       []string        // command names, as written
+	short       map[string]bool // local aliases of redis.call or redis.pcall
 	keys        keysCalled
 }
 
-// entrances are the global variables by which a script can get at redis.call.
+// callGlobals are the global variables through which a script can reach redis.call.
 var entrances = map[string]bool{"redis": true, "server": true, "_G": true, "getfenv": true, "setfenv": true, "load": true, "loadstring": true}
 
-// expression takes note of an expression. The parts of it are noted by themselves.
+// expression records e but not its subexpressions, which the analyzer visits separately.
 func (c *calls) expression(e ast.Expr) {
 	c.keys.expression(e)
 	switch e := e.(type) {
@@ -34,7 +34,7 @@ func (c *calls) expression(e ast.Expr) {
 		}
 	case *ast.AttrGetExpr:
 		if field := fieldOfRedis(e); field != "" && !isCall(field) {
-			c.plain++ // nothing else there calls commands
+			c.plain++ // no other field calls commands
 		}
 	case *ast.FuncCallExpr:
 		variable, _ := e.Func.(*ast.IdentExpr)
@@ -51,7 +51,7 @@ func (c *calls) expression(e ast.Expr) {
 	}
 }
 
-// declaration takes note of "local call = redis.call".
+// declaration records aliases of the form "local call = redis.call".
 func (c *calls) declaration(s *ast.LocalAssignStmt) {
 	c.keys.setAll(s.Names, s.Exprs)
 	for i, e := range s.Exprs {

@@ -7,22 +7,22 @@ import (
 	vm "github.com/yuin/gopher-lua"
 )
 
-// What things take in memory, roughly, in bytes. The limits of scripts depend on it, so no build may
-// change it alone.
+// Approximate sizes of values, in bytes. They determine when a script hits its memory limit, so all replicas must use
+// the same values.
 const (
 	tableBytes = 112
-	slotBytes  = 16  // an element of an array
-	fieldBytes = 100 // any other one
-	textBytes  = 32  // besides its length
+	slotBytes  = 16  // per array element
+	fieldBytes = 100 // per hash entry
+	textBytes  = 32  // per string, plus its length
 	otherBytes = 100
 
-	sharedText = 64 // a longer text is counted once, however often it is held
+	sharedText = 64 // longer strings are counted once, however often they are referenced
 )
 
-// census finds out how much memory a script can still reach.
+// heapWalker measures the memory that is reachable from a script.
 type census struct {
 	bytes int64
-	steps int64 // what the count itself is worth: one for each value
+	steps int64 // cost of the walk itself: one step per value
 	seen  map[vm.LValue]struct{}
 	texts map[string]struct{}
 	queue []vm.LValue
@@ -52,8 +52,8 @@ func (m *Machine) held() (bytes, steps int64) {
 	return c.bytes, c.steps
 }
 
-// registers adds all values that functions work with. The interpreter tells them by their distance
-// from the function that runs, and does not say where the first one is.
+// registers adds the values in all registers of L. gopher-lua addresses registers relative to the running function and
+// does not expose the bottom of the stack, so the loop runs until the lookup panics.
 func (c *census) registers(L *vm.LState) {
 	frame, ok := L.GetStack(0)
 	if !ok {

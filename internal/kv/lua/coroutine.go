@@ -11,7 +11,7 @@ import (
 const (
 	coroutineDepth = 512      // nested calls in a coroutine
 	coroutineBytes = 64 << 10 // memory of a coroutine that has started and not ended
-	keptCoroutines = 8        // stacks for later coroutines of the same run
+	keptCoroutines = 8        // idle stacks kept for reuse within a run
 	startSteps     = 100
 	switchSteps    = 10
 )
@@ -25,11 +25,11 @@ type coroutine struct {
 	body   *vm.LFunction
 	status string
 
-	stack   *vm.LState // from the first resume to the end
+	stack   *vm.LState // set from the first resume until the coroutine ends
 	next    func() (struct{}, bool)
 	stop    func()
 	suspend func(struct{}) bool
-	values  []vm.LValue // that resume and yield pass
+	values  []vm.LValue // passed by resume and yield
 	err     error
 }
 
@@ -41,11 +41,11 @@ const (
 	statusDead      = "dead"
 )
 
-// scheduler has the coroutines of one run.
+// scheduler tracks the coroutines of one run.
 type scheduler struct {
-	current *coroutine // nil: the main program
+	current *coroutine // nil in the main program
 	nested  int
-	started []*coroutine // and not ended
+	started []*coroutine // started and not yet ended
 	spare   []*vm.LState
 }
 
@@ -111,11 +111,12 @@ func (m *Machine) wrapCoroutine(L *vm.LState) int {
 			L.Error(results[0], 0)
 		}
 		return pushValues(L, results)
-	}, co.thread)) // as an upvalue, the census finds it
+	}, co.thread)) // an upvalue, so that heapWalker reaches it
 	return 1
 }
 
-// resume runs a coroutine until it yields or ends, and returns what it passes. If that fails, the only result is the error.
+// resume runs a coroutine until it yields or returns, and returns the values it passes. On failure, the only result is
+// the error value.
 func (m *Machine) resume(L *vm.LState, co *coroutine, args []vm.LValue) (results []vm.LValue, ok bool) {
 	s := &m.coroutines
 	if co.status != statusSuspended {

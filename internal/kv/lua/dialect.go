@@ -23,12 +23,13 @@ const (
 	Standard
 )
 
-// compile makes a function of a text, which errors call chunk, and says what it calls.
+// compile compiles text and returns its main function and the commands it calls. chunk is the name used in error
+// messages.
 func (d Dialect) compile(text, chunk string) (main *vm.FunctionProto, called *calls, err error) {
 	if len(text) > MaxSource {
 		return nil, nil, fmt.Errorf("%s: the script is longer than %d bytes", chunk, MaxSource)
 	}
-	defer func() { // gopher-lua panics where it did not expect a tree
+	defer func() { // gopher-lua panics on unexpected syntax trees
 		if problem := recover(); problem != nil {
 			err = fmt.Errorf("%s: %v", chunk, problem)
 		}

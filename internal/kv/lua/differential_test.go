@@ -83,7 +83,7 @@ func TestRandomProgramsGiveWhatTheyGiveInRedis(t *testing.T) {
 	require.GreaterOrEqual(t, completed, *programCount/2, "most programs must run without an error")
 }
 
-// The generator is worth its time only if it finds the known bugs of the legacy compiler.
+// This checks the generator: it must be able to find the known bugs of the legacy compiler.
 func TestRandomProgramsExposeTheLegacyCompiler(t *testing.T) {
 	m, differing := lua.New(), 0
 	for seed := range uint64(200) {

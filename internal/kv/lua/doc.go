@@ -1,19 +1,19 @@
-// Package lua runs scripts as Redis 7.2 does: Lua 5.1 with the libraries, conversions, error messages
-// and locked globals that scripts for Redis expect. What redis.call does is up to who runs a script.
+// Package lua runs scripts as Redis 7.2 does: Lua 5.1 with the libraries, conversions, error messages and read-only
+// globals that Redis scripts expect. The caller supplies the implementation of redis.call.
 //
-// What holds:
+// The package guarantees that:
 //
-//   - A script gives the same on every replica, on every processor and with every build: it sees no clock,
-//     no address and no order of a Go map, and numbers are computed in ways that do not differ
-//     (exact.go). The golden files in testdata hold later builds to it, to the step.
-//   - A script ends. It is stopped by the steps that it takes, not by a clock, and by the memory that it
-//     holds (meter.go, census.go). Nothing that it does ends the process.
-//   - Nothing is left of a run in the next one.
+//   - Scripts are deterministic across replicas, CPUs and versions. They cannot observe the clock, memory addresses or
+//     Go's map order, and floating-point results are reproducible (doubledouble.go). Golden files in testdata pin both
+//     results and step counts.
+//   - Scripts terminate. They are limited by step count, not time, and by memory usage (meter.go, heap.go). A script
+//     cannot crash the process.
+//   - No state carries over from one run to the next.
 //
-// The parser and the virtual machine come from github.com/yuin/gopher-lua. Package codegen compiles for it, and turns the
-// operations in which it differs from Lua 5.1 into calls of functions here (runtime.go). All libraries are our own: gopher-lua's
-// libraries differ in many details, and neither count steps nor end.
+// The parser and the virtual machine come from github.com/yuin/gopher-lua. Package codegen compiles for that machine
+// and turns the operations in which it differs from Lua 5.1 into calls to this package (runtime.go). All libraries are
+// implemented here, because gopher-lua's differ in many details, do not count steps and may not terminate.
 //
-// Log entries of batch format 4 run in the Legacy dialect, with gopher-lua's compiler and a rewritten syntax tree (rewrite.go).
-// A change to shared code must leave their results and step counts as they are: see Dialect.
+// Log entries of batch format 4 run in the Legacy dialect, with gopher-lua's compiler and a rewritten syntax tree
+// (rewrite.go). Changes to shared code must preserve their results and step counts; see Dialect.
 package lua

@@ -8,8 +8,8 @@ import (
 	vm "github.com/yuin/gopher-lua"
 )
 
-// position is where a function of the stack is, as "user_script:1: "; level 1 is the caller of the
-// function that runs.
+// position returns the source position at a stack level, such as "user_script:1: ". Level 1 is the caller of the
+// running function.
 func position(L *vm.LState, level int) string {
 	frame, ok := L.GetStack(level)
 	if !ok {
@@ -21,17 +21,17 @@ func position(L *vm.LState, level int) string {
 	return fmt.Sprintf("%s:%d: ", frame.Source, frame.CurrentLine)
 }
 
-// fail raises an error at the place that called the running function.
+// fail raises an error attributed to the caller of the running function.
 func fail(L *vm.LState, format string, args ...any) {
 	L.Error(vm.LString(position(L, 1)+fmt.Sprintf(format, args...)), 0)
 }
 
-// failReply raises an error as the functions of table redis do: a table with the text of an error reply.
+// failReply raises an error as the redis library does, as a table that holds an error reply.
 func failReply(L *vm.LState, text string) {
 	L.Error(errorTable(L, text), 0)
 }
 
-// errorTable is an error reply as scripts see it. A text without a minus gets the code ERR.
+// errorTable returns the Lua form of an error reply. If text does not start with "-", the error code is ERR.
 func errorTable(L *vm.LState, text string) *vm.LTable {
 	code, message := "ERR", text
 	if rest, coded := strings.CutPrefix(text, "-"); coded {
@@ -45,7 +45,7 @@ func errorTable(L *vm.LState, text string) *vm.LTable {
 	return t
 }
 
-// argumentError says what is wrong with argument n, under the name that the caller used.
+// argumentError raises an error about argument n, naming the function as its caller did.
 func argumentError(L *vm.LState, n int, format string, args ...any) {
 	kind, name := calledAs(L)
 	if kind == "method" {
@@ -70,7 +70,7 @@ func typeAt(L *vm.LState, n int) string {
 	return L.Get(n).Type().String()
 }
 
-// caught is the value of an error that PCall returned, in the words of Lua.
+// errorValue returns the Lua value of an error from PCall, reworded to match the reference implementation.
 func caught(err error) vm.LValue {
 	problem, ok := err.(*vm.ApiError) //nolint:errorlint // PCall returns nothing else, and wraps nothing
 	if !ok {
@@ -83,7 +83,7 @@ func caught(err error) vm.LValue {
 	return vm.LString(reworded(string(text)))
 }
 
-// What gopher-lua says where no function of ours is asked, and what Lua says.
+// rewordings maps errors that gopher-lua raises itself to the reference implementation's messages.
 var rewordings = []struct {
 	theirs *regexp.Regexp
 	lua    string
@@ -106,7 +106,7 @@ func reworded(text string) string {
 	return text
 }
 
-// raisedAt is the line of a script at which an error was raised, as "@user_script:1".
+// raisedAt returns the script line that raised err, such as "@user_script:1".
 func raisedAt(err error) string {
 	problem, ok := err.(*vm.ApiError) //nolint:errorlint // PCall returns nothing else, and wraps nothing
 	if !ok {

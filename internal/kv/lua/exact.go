@@ -2,11 +2,11 @@ package lua
 
 import "math"
 
-// exact is a number with twice the precision, the sum of two floats (Dekker, 1971). Functions such as exp
-// are computed with it and rounded at the end. So their results are those that the best libraries of C
-// give, nearly always the closest number, and they are the same on every processor: only single operations
-// are used whose results are defined, and each product is converted at once, which keeps the compiler from
-// fusing it with a sum.
+// doubleDouble is an extended-precision number represented as the sum of two floats (Dekker, 1971). Functions such as
+// exp compute with it and round once at the end, so like the best C libraries they are almost always correctly rounded.
+//
+// Results are identical on every CPU: the code uses only operations with exactly specified results, and each product is
+// explicitly converted to float64, which stops the compiler from fusing it with an addition.
 type exact struct{ high, low float64 }
 
 func sum(a, b float64) exact {
@@ -51,7 +51,7 @@ func (x exact) root() exact {
 	return sum(r, rest.high/(2*r))
 }
 
-func (x exact) scaled(by float64) exact { return exact{float64(x.high * by), float64(x.low * by)} } // a power of 2
+func (x exact) scaled(by float64) exact { return exact{float64(x.high * by), float64(x.low * by)} } // by is a power of 2
 
 var (
 	one     = exact{1, 0}
@@ -61,13 +61,13 @@ var (
 	wholePi = exact{3.141592653589793, 1.2246467991473532e-16}
 )
 
-// expOf returns e^x as r * 2^n. x is between -800 and 800.
+// expOf returns e^x as r * 2^n. x must be between -800 and 800.
 func expOf(x exact) (r exact, n int) {
 	k := math.Round(x.high / ln2.high)
 	x = x.minus(ln2.times(exact{k, 0}))
 	const halvings = 9
 	x = x.scaled(1.0 / (1 << halvings))
-	// e^x - 1, by its series; then it is squared back: (1+t)^2 - 1 = 2t + t^2.
+	// Compute t = e^x - 1 by its Taylor series, then undo the halvings by squaring: (1+t)^2 - 1 = 2t + t^2.
 	t := exact{}
 	for i := 10.0; i >= 1; i-- {
 		t = x.over(exact{i, 0}).times(one.plus(t))
@@ -138,7 +138,7 @@ func pow(x, y float64) float64 {
 	case y == 2:
 		return x * x
 	case y == 0 || x == 1 || x == 0 || math.IsNaN(x) || math.IsNaN(y) || math.IsInf(x, 0) || math.IsInf(y, 0):
-		return math.Pow(x, y) // it decides these without computing
+		return math.Pow(x, y) // special cases, which involve no rounding
 	}
 	negative := false
 	if x < 0 {

@@ -8,10 +8,10 @@ import (
 	vm "github.com/yuin/gopher-lua"
 )
 
-// layout is what stands between % and the letter.
+// formatSpec holds the flags, width and precision of a string.format directive.
 type layout struct {
 	left, plus, blank, alternate, zero bool
-	width, precision                   int // precision -1: none
+	width, precision                   int // precision is -1 if absent
 }
 
 func (m *Machine) stringFormat(L *vm.LState) int {
@@ -86,7 +86,7 @@ sizes:
 	return l, format[i:]
 }
 
-// append adds argument n in the format of a letter.
+// append formats argument n with the given conversion letter and appends it to out.
 func (l layout) append(L *vm.LState, out []byte, letter byte, n int) []byte {
 	switch letter {
 	case 'c':
@@ -196,7 +196,7 @@ func (l layout) float(out []byte, letter byte, f float64) []byte {
 	return l.pad(out, sign, text)
 }
 
-// withPoint is what the flag # asks for: a point always, and with %g all zeros.
+// withPoint implements the # flag: it forces a decimal point and, for %g, keeps trailing zeros.
 func withPoint(text string, letter byte, precision int) string {
 	mantissa, exponent := text, ""
 	if i := strings.IndexAny(text, "eE"); i >= 0 {
@@ -212,7 +212,7 @@ func withPoint(text string, letter byte, precision int) string {
 	return mantissa + exponent
 }
 
-// pad fills up to the width: with blanks around, or with zeros behind the prefix.
+// pad appends prefix and text, padded to the width with spaces or with zeros after the prefix.
 func (l layout) pad(out []byte, prefix, text string) []byte {
 	missing := max(l.width-len(prefix)-len(text), 0)
 	switch {
@@ -228,7 +228,7 @@ func (l layout) pad(out []byte, prefix, text string) []byte {
 	return append(append(out, prefix...), text...)
 }
 
-// quote adds a text so that Lua can read it again.
+// quote appends s as a Lua string literal.
 func quote(out []byte, s string) []byte {
 	out = append(out, '"')
 	for i := 0; i < len(s); i++ {

@@ -9,10 +9,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// loadSteps is how many steps a library may take to register its functions.
+// loadSteps is the step limit for registering a library's functions.
 const loadSteps = 10_000_000
 
-// Function is one that a library registers.
+// Function describes a function that a library registers.
 type Function struct {
 	Name        string
 	Description string
@@ -24,7 +24,7 @@ type registration struct {
 	callback *vm.LFunction
 }
 
-// Functions returns what a library registers. The text of an error is the one to answer.
+// Functions returns the functions that a library registers. The text of an error is suitable as a reply to the client.
 func (m *Machine) Functions(p *Program) ([]Function, error) {
 	var functions []Function
 	err := m.execute(p.dialect, &Env{Steps: loadSteps}, func(L *vm.LState) {
@@ -52,8 +52,8 @@ func (m *Machine) Functions(p *Program) ([]Function, error) {
 	return functions, nil
 }
 
-// CallFunction executes a function of a library, as Run does a script. The library registers its functions
-// anew for each call, so that its variables are the same on every replica.
+// CallFunction is like Run for a function of a library. The library's top-level code runs again for each call, so that
+// its variables are the same on every replica.
 func (m *Machine) CallFunction(p *Program, name string, env *Env, reply *command.Reply) *Stopped {
 	return m.run(p.dialect, env, reply, func(L *vm.LState) {
 		m.registerAll(L, p)
@@ -71,21 +71,22 @@ func (m *Machine) CallFunction(p *Program, name string, env *Env, reply *command
 	})
 }
 
-// registerAll runs a library so that it registers its functions. It finds nothing else to use then.
+// registerAll runs a library's top-level code to register its functions. Only the loading globals are visible
+// meanwhile.
 func (m *Machine) registerAll(L *vm.LState, p *Program) {
 	shown := m.globals.Metatable.(*vm.LTable)
 	shown.RawSetString("__index", m.loading)
 	defer shown.RawSetString("__index", m.variables)
 	env := m.env
 	quiet := *env
-	quiet.Log = nil // it was logged when the library was loaded
+	quiet.Log = nil // already logged when the library was loaded
 	m.env, m.registers = &quiet, true
 	L.Push(m.function(L, p.main))
 	L.Call(0, 0)
 	m.env, m.registers = env, false
 }
 
-// register is redis.register_function, with a name and a function, or with a table of named arguments.
+// register implements redis.register_function, which takes a name and a function, or a table of named arguments.
 func (m *Machine) register(L *vm.LState) int {
 	if !m.registers {
 		failReply(L, "redis.register_function can only be called on FUNCTION LOAD command")

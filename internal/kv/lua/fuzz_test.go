@@ -8,8 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/lua"
 )
 
-// Whatever bytes a script reads, it ends with a reply, twice the same, and what it could read it can write
-// and read again.
+// Decoding arbitrary bytes must terminate with a deterministic reply, and a decoded value must survive a round trip.
 func FuzzScriptsReadAnyBytes(f *testing.F) {
 	for _, seed := range []string{
 		"", "\x93\x01\xa1a\xcb\x3f\xf0\x00\x00\x00\x00\x00\x00", "\xdd\xff\xff\xff\xff", "\xdb\xff\xff\xff\xff", "\x81\xc0\x01",

@@ -46,7 +46,7 @@ out[#out + 1] = show(problem, 0)
 for i = 1, math.min(#saved, 20) do pcall(function() emit(saved[i](i)) end) end
 return table.concat(out, '\n')`
 
-// kind is what a generated variable holds. Keeping to it lets most programs run to their end.
+// kind is the type of a generated variable. Respecting it lets most programs run to completion.
 type kind int
 
 const (
@@ -63,7 +63,7 @@ type name struct {
 	kind kind
 }
 
-// generator writes random Lua programs that end, and whose results do not depend on the order of table keys.
+// generator writes random Lua programs that terminate and whose results do not depend on the order of table keys.
 type generator struct {
 	*rand.Rand
 	names     []name // in scope
@@ -94,7 +94,7 @@ func (g *generator) join(n int, separator string, part func() string) string {
 	return strings.Join(parts, separator)
 }
 
-// variable returns a visible variable of one of the kinds, or otherwise.
+// variable returns a visible variable of one of the given kinds, or fallback if there is none.
 func (g *generator) variable(otherwise string, of ...kind) string {
 	var candidates []string
 	for i, n := range g.names {

@@ -53,7 +53,7 @@ func (m *Machine) stringGsub(L *vm.LState) int {
 	return 2
 }
 
-// expand adds a template, in which %1 is a capture and %0 the whole match.
+// expand appends template to out, replacing %1 to %9 with captures and %0 with the whole match.
 func (t *matcher) expand(out []byte, template string, start, end int) []byte {
 	for {
 		i := strings.IndexByte(template, escape)
@@ -62,7 +62,7 @@ func (t *matcher) expand(out []byte, template string, start, end int) []byte {
 		}
 		out = append(out, template[:i]...)
 		if i+1 >= len(template) {
-			return append(out, 0) // C adds the byte behind the text
+			return append(out, 0) // the C code copies the terminating NUL
 		}
 		c := template[i+1]
 		template = template[i+2:]
@@ -80,7 +80,7 @@ func (t *matcher) expand(out []byte, template string, start, end int) []byte {
 	}
 }
 
-// replaced adds what a function or a table has for a match.
+// appendReplacement appends the value that a replacement function or table yields for a match.
 func (t *matcher) replaced(out []byte, replacement vm.LValue, start, end int) []byte {
 	L := t.L
 	if replacement.Type() == vm.LTFunction {

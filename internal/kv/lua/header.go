@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// say makes an error in the words of Redis, which begin with a capital.
+// redisErrorf is fmt.Errorf for messages that match Redis's and are therefore capitalized.
 func say(format string, args ...any) error { return fmt.Errorf(format, args...) }
 
-// scriptHeader reads the first line of a script, as in "#!lua flags=no-writes,allow-oom". It returns where
-// the script goes on: at the end of that line, so that lines keep their numbers.
+// scriptHeader parses a script's shebang line, such as "#!lua flags=no-writes,allow-oom". It returns the flags and the
+// offset of the body, which includes the newline so that line numbers are preserved.
 func scriptHeader(text string) (Flags, int, error) {
 	if !strings.HasPrefix(text, "#!") {
 		return 0, 0, nil
@@ -50,7 +50,7 @@ var validName = regexp.MustCompile(`^[a-zA-Z0-9_]+$`)
 
 var errInvalidName = say("Library names can only contain letters, numbers, or underscores(_) and must be at least one character long")
 
-// libraryHeader reads the first line of a library, as in "#!lua name=mylib".
+// libraryHeader parses a library's shebang line, such as "#!lua name=mylib".
 func libraryHeader(text string) (name string, end int, err error) {
 	if !strings.HasPrefix(text, "#!") {
 		return "", 0, say("Missing library metadata")
@@ -84,8 +84,7 @@ func libraryHeader(text string) (name string, end int, err error) {
 	return name, end, nil
 }
 
-// splitWords splits a line at blanks that are not in quotes, and takes the quotes off. It returns false if a
-// quote is not closed.
+// splitWords splits a line at unquoted white space and removes the quotes. It returns false if a quote is unterminated.
 func splitWords(line string) ([]string, bool) {
 	var words []string
 	var word strings.Builder

@@ -32,7 +32,7 @@ func (m *Machine) ipairs(L *vm.LState) int {
 	return 3
 }
 
-// nextListed is the function that ipairs returns.
+// ipairsNext is the iterator function that ipairs returns.
 func (m *Machine) nextListed(L *vm.LState) int {
 	i := argInt(L, 2) + 1
 	value := m.content(argTable(L, 1)).RawGet(vm.LNumber(i))
@@ -71,7 +71,7 @@ func (m *Machine) load(L *vm.LState) int {
 	}
 }
 
-const compiledMark = "\x1bLua" // what string.dump returns, and no script may load
+const compiledMark = "\x1bLua" // returned by string.dump; cannot be loaded
 
 func (m *Machine) loadText(L *vm.LState, text, name string) int {
 	m.spend(L, 10*len(text))
@@ -91,7 +91,7 @@ func (m *Machine) loadText(L *vm.LState, text, name string) int {
 	return 1
 }
 
-// chunkName is how errors call a loaded text: by its name, or its first line.
+// chunkName returns the name of a loaded chunk in error messages: its explicit name, or else its first line.
 func chunkName(name string) string {
 	if strings.HasPrefix(name, "=") || strings.HasPrefix(name, "@") {
 		return name[1:min(len(name), 60)]
@@ -104,7 +104,7 @@ func chunkName(name string) string {
 	return `[string "` + line + `"]`
 }
 
-// environmentOf returns the function that argument 1 is, or that is at that level of the stack.
+// environmentOf returns argument 1 if it is a function, and otherwise the function at the given stack level.
 func environmentOf(L *vm.LState, level int) *vm.LFunction {
 	if f, ok := L.Get(1).(*vm.LFunction); ok {
 		return f

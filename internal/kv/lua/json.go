@@ -6,15 +6,14 @@ import (
 	vm "github.com/yuin/gopher-lua"
 )
 
-// jsonSettings are what scripts can set in cjson. In Redis they stay until the server ends, here until the
-// script does.
+// jsonSettings holds the cjson options. In Redis they last until the server exits; here they last for one run.
 type jsonSettings struct {
 	sparseConvert bool
 	sparseRatio   int
 	sparseSafe    int
 	encodeDepth   int
 	decodeDepth   int
-	encodeInvalid int // numbers that JSON does not have: 0 an error, 1 as they are, 2 null
+	encodeInvalid int // for NaN and infinity: 0 fails, 1 writes them as they are, 2 writes null
 	decodeInvalid bool
 	keepBuffer    bool
 	markArrays    bool // decoded arrays get a metatable, so that empty ones are encoded as arrays again
@@ -61,7 +60,7 @@ func (m *Machine) jsonLibrary() []entry {
 // jsonArrayField is the field of a metatable that makes cjson.encode write a table as an array.
 const jsonArrayField = "__is_cjson_array"
 
-// jsonMarkArrays is cjson.decode_array_with_array_mt.
+// jsonMarkArrays implements cjson.decode_array_with_array_mt.
 func (m *Machine) jsonMarkArrays(L *vm.LState) int {
 	atMost(L, 1)
 	return setBool(L, 1, &m.json.markArrays)
@@ -78,7 +77,7 @@ func atMost(L *vm.LState, n int) {
 	}
 }
 
-// jsonNew returns the same functions again: settings are those of the script.
+// jsonNew implements cjson.new. The copy shares the script's settings with the original.
 func (m *Machine) jsonNew(L *vm.LState) int {
 	t := L.NewTable()
 	m.each(L, m.variables.RawGetString("cjson").(*vm.LTable), func(key, value vm.LValue) { t.RawSet(key, value) })
@@ -86,8 +85,8 @@ func (m *Machine) jsonNew(L *vm.LState) int {
 	return 1
 }
 
-// jsonDepth makes a function that sets how deep tables may be nested. A depth beyond the default is
-// taken, but not reached: the stack would be.
+// jsonDepth returns a function that sets a nesting limit. Values above maxJSONDepth are accepted, but the effective
+// limit stays at maxJSONDepth to protect the stack.
 func (m *Machine) jsonDepth(of func(*jsonSettings) *int) vm.LGFunction {
 	return func(L *vm.LState) int {
 		atMost(L, 1)
@@ -126,7 +125,7 @@ func argOption(L *vm.LState, n int, options ...string) int {
 	return 0
 }
 
-// setBool sets a setting, if there is an argument, and returns it to the script.
+// setBool updates a setting from argument n, if present, and pushes its current value.
 func setBool(L *vm.LState, n int, setting *bool) int {
 	switch v := L.Get(n).(type) {
 	case *vm.LNilType:

@@ -8,16 +8,16 @@ import (
 	vm "github.com/yuin/gopher-lua"
 )
 
-// jsonReader reads JSON as cjson does.
+// jsonReader decodes JSON as cjson does.
 type jsonReader struct {
 	m     *Machine
 	L     *vm.LState
 	s     string
-	i     int // where the next token begins
+	i     int // offset of the next token
 	depth int
 }
 
-// jsonToken is one piece of JSON. An error has a kind of 0, and its text in value.
+// jsonToken is a lexical token. An error token has kind 0 and its message in value.
 type jsonToken struct {
 	kind  byte // one of {}[],: or ' for a string, 1 for a number, t, f, n, or e at the end
 	place int
@@ -93,7 +93,7 @@ func (r *jsonReader) next() jsonToken {
 	return t
 }
 
-// isOddNumber tells whether a number is one that C reads, but JSON does not have.
+// isNonJSONNumber reports whether s starts with a number that strtod accepts but JSON does not.
 func isOddNumber(s string) bool {
 	if s[0] == '+' {
 		return true
@@ -119,7 +119,7 @@ func (r *jsonReader) number(t jsonToken) jsonToken {
 
 func (r *jsonReader) text(t jsonToken) jsonToken {
 	r.i++
-	if end := strings.IndexAny(r.s[r.i:], "\"\\\x00"); end >= 0 && r.s[r.i+end] == '"' { // nothing to replace
+	if end := strings.IndexAny(r.s[r.i:], "\"\\\x00"); end >= 0 && r.s[r.i+end] == '"' { // no escapes
 		t.kind, t.value = '\'', strings.Clone(r.s[r.i:r.i+end])
 		r.i += end + 1
 		return t
@@ -161,7 +161,7 @@ func (r *jsonReader) text(t jsonToken) jsonToken {
 	}
 }
 
-// unicodeEscape reads \uXXXX, or two of them that are one character together.
+// unicodeEscape decodes a \uXXXX escape or a surrogate pair. length is 0 if the escape is invalid.
 func unicodeEscape(s string) (code rune, length int) {
 	unit := func(s string) int {
 		if len(s) < 6 || s[0] != '\\' || s[1] != 'u' {

@@ -6,7 +6,7 @@ import (
 	vm "github.com/yuin/gopher-lua"
 )
 
-// jsonWriter makes JSON of a value as cjson does.
+// jsonWriter encodes a value as JSON as cjson does.
 type jsonWriter struct {
 	m       *Machine
 	L       *vm.LState
@@ -31,7 +31,7 @@ func (w *jsonWriter) refuse(v vm.LValue, reason string) {
 
 func (w *jsonWriter) value(v vm.LValue, depth int) {
 	w.m.spend(w.L, 1)
-	if len(w.out)-w.counted > 1<<16 { // now and then is enough
+	if len(w.out)-w.counted > 1<<16 { // charge for the output in batches
 		w.m.grow(w.L, len(w.out)-w.counted)
 		w.counted = len(w.out)
 	}
@@ -98,7 +98,7 @@ func (w *jsonWriter) table(t *vm.LTable, depth int) {
 	w.out = append(w.out, '}')
 }
 
-// listLength is the largest key of a list, or 0 if there is any other key.
+// listLength returns the largest key of t, or 0 if t must be encoded as an object.
 func (w *jsonWriter) listLength(t *vm.LTable) int {
 	largest, count := 0.0, 0
 	for key, _ := w.m.next(w.L, t, vm.LNil); key != vm.LNil; key, _ = w.m.next(w.L, t, key) {

@@ -6,19 +6,19 @@ import (
 	"github.com/yuin/gopher-lua/ast"
 )
 
-// keysCalled is what a script's text tells of the keys that its commands get: whether they are surely among KEYS.
+// keyAnalysis statically determines which arguments of a script's commands are certain to be elements of KEYS.
 type keysCalled struct {
 	uses []use
-	// variables tells of each name whether it only ever stands for elements of KEYS.
+	// variables records, for each name, whether it is only ever assigned elements of KEYS.
 	variables map[string]bool
 	// mentions counts the uses of the name KEYS, and reads those among them that can neither change nor alias the table.
 	mentions, reads int
 }
 
-// keysReaders are the global functions that only read a table which is passed to them.
+// keysReaders are the global functions that only read their table argument.
 var keysReaders = []string{"unpack", "ipairs", "pairs"}
 
-// expression counts the uses of KEYS in an expression, but not in its parts.
+// expression counts the uses of KEYS in e, excluding its subexpressions.
 func (k *keysCalled) expression(e ast.Expr) {
 	switch e := e.(type) {
 	case *ast.IdentExpr:
@@ -27,7 +27,7 @@ func (k *keysCalled) expression(e ast.Expr) {
 		}
 	case *ast.AttrGetExpr:
 		if isKeys(e.Object) {
-			k.reads++ // assignment notes it if the element is written
+			k.reads++ // writes to an element are detected by assignment
 		}
 	case *ast.UnaryLenOpExpr:
 		if isKeys(e.Expr) {
@@ -49,7 +49,7 @@ func (k *keysCalled) mayChange() bool {
 	return k.mentions != k.reads || isSet("KEYS") || slices.ContainsFunc(keysReaders, isSet)
 }
 
-// use is a call of a command. Each of its arguments is an element of KEYS, or a variable, or neither.
+// commandCall is one call of a command. Each argument is an element of KEYS, a variable, or neither.
 type use struct {
 	command   string
 	arguments []argument
@@ -60,7 +60,7 @@ type argument struct {
 	variable string
 }
 
-// call takes note of redis.call("NAME", ...).
+// call records a call of the form redis.call("NAME", ...).
 func (k *keysCalled) call(name string, args []ast.Expr) {
 	u := use{command: name, arguments: make([]argument, len(args))}
 	for i, e := range args {
@@ -72,7 +72,7 @@ func (k *keysCalled) call(name string, args []ast.Expr) {
 	k.uses = append(k.uses, u)
 }
 
-// set takes note of a variable that gets a value.
+// set records an assignment to a variable.
 func (k *keysCalled) set(name string, isKey bool) {
 	if k.variables == nil {
 		k.variables = map[string]bool{}
@@ -81,7 +81,7 @@ func (k *keysCalled) set(name string, isKey bool) {
 	k.variables[name] = isKey && (before || !known)
 }
 
-// setAll takes note of variables that get values; those that are missing are unknown.
+// setAll records assignments to several variables. A variable without a matching value is not a key.
 func (k *keysCalled) setAll(names []string, values []ast.Expr) {
 	for i, name := range names {
 		k.set(name, i < len(values) && isOfKeys(values[i]))
@@ -101,7 +101,7 @@ func (k *keysCalled) assignment(s *ast.AssignStmt) {
 	}
 }
 
-// loop takes note of "for _, key in ipairs(KEYS)".
+// loop records the variables of a generic for loop, recognizing "for _, key in ipairs(KEYS)".
 func (k *keysCalled) loop(s *ast.GenericForStmt) {
 	for i, name := range s.Names {
 		k.set(name, i == 1 && isCallOn(first(s.Exprs), "ipairs"))
@@ -113,13 +113,13 @@ func isKeys(e ast.Expr) bool {
 	return ok && variable.Value == "KEYS"
 }
 
-// isOfKeys tells whether an expression is KEYS[...].
+// isKeysElement reports whether e is KEYS[...].
 func isOfKeys(e ast.Expr) bool {
 	element, ok := e.(*ast.AttrGetExpr)
 	return ok && isKeys(element.Object)
 }
 
-// isCallOn tells whether an expression is function(KEYS).
+// isCallOn reports whether e is function(KEYS).
 func isCallOn(e ast.Expr, function string) bool {
 	call, ok := e.(*ast.FuncCallExpr)
 	if !ok || len(call.Args) != 1 || !isKeys(call.Args[0]) {
@@ -129,8 +129,9 @@ func isCallOn(e ast.Expr, function string) bool {
 	return ok && name.Value == function
 }
 
-// Keeps tells whether f returns true for all commands that a script may call. It gets their names as the script writes
-// them, and of each argument whether it is one of KEYS. It returns false if the text does not tell.
+// AllCalls reports whether f returns true for every command that the script may call. f receives the command name as
+// written and, for each argument, whether it is an element of KEYS. AllCalls returns false if static analysis is
+// inconclusive.
 func (p *Program) Keeps(f func(command string, areKeys []bool) bool) bool {
 	k := &p.calls.keys
 	if _, known := p.Commands(); !known {

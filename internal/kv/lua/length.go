@@ -16,7 +16,7 @@ type tableLayout struct {
 	array     int // the size of the array part
 	hashSlots int // the size of the hash part
 	hashUsed  int
-	otherKeys int // that were not list indexes when the layout was made
+	otherKeys int // keys that were not list indexes when the layout was created
 	// keys[b] is the number of list indexes in the range from 2^(b-1)+1 to 2^b.
 	keys [22]int
 }
@@ -117,7 +117,7 @@ func (m *Machine) length(t *vm.LTable) int {
 	if l == nil {
 		return t.Len()
 	}
-	// Find an index that is followed by nil between one that has a value, or 0, and one that has none.
+	// Binary search for an index followed by nil, between one that has a value (or 0) and one that does not.
 	present, absent := 0, l.array
 	if l.array == 0 || t.RawGetInt(l.array) != vm.LNil {
 		for present, absent = l.array, l.array+1; t.RawGetInt(absent) != vm.LNil; {

@@ -6,7 +6,8 @@ import (
 	vm "github.com/yuin/gopher-lua"
 )
 
-// entry is a function of a library. Libraries are lists, so that pairs finds them in the same order always.
+// libraryFunc is a named function of a library. Libraries are slices, not maps, so that pairs visits them in a fixed
+// order.
 type entry struct {
 	name string
 	f    vm.LGFunction
@@ -63,7 +64,7 @@ func (m *Machine) openLibraries() {
 	m.openLoading()
 }
 
-// openStandard adds what the Legacy dialect lacks.
+// openStandard adds the library features that the Legacy dialect lacks.
 func (m *Machine) openStandard(operators, cjson *vm.LTable) {
 	L := m.stacks[0]
 	L.SetMetatable(L, operators)
@@ -75,14 +76,15 @@ func (m *Machine) openStandard(operators, cjson *vm.LTable) {
 	m.jsonArray = m.freeze(m.jsonArray)
 }
 
-// clock is os.clock. Replicas must agree on it, so it is the CPU time that the script's steps take on a typical machine.
+// clock implements os.clock. Replicas must agree on the result, so it is estimated from the step count at a typical
+// CPU's speed.
 func (m *Machine) clock(L *vm.LState) int {
 	const stepsPerSecond = 20_000_000
 	L.Push(vm.LNumber(float64(m.meter.steps) / stepsPerSecond))
 	return 1
 }
 
-// openLoading makes what a library finds while it registers its functions: nothing but that.
+// openLoading builds the minimal set of globals that a library sees while it registers its functions.
 func (m *Machine) openLoading() {
 	redis := m.library([]entry{{"register_function", m.register}, {"log", m.log}})
 	m.constants(redis)
@@ -100,8 +102,7 @@ func (m *Machine) library(entries []entry) *vm.LTable {
 	return t
 }
 
-// freeze returns a table that shows what is in another, and cannot be changed. It is empty itself, so
-// that the interpreter asks its metatable for everything.
+// freeze returns a read-only view of content. The view itself is empty, so every access goes through its metatable.
 func (m *Machine) freeze(content *vm.LTable) *vm.LTable {
 	view := m.stacks[0].CreateTable(0, 0)
 	t := m.stacks[0].CreateTable(0, 2)
@@ -121,12 +122,12 @@ func refuseChange(L *vm.LState) int {
 	return 0
 }
 
-// refuseUnknown makes reading what is not there an error.
+// rejectUndefined makes reading a missing key of content raise an error.
 func (m *Machine) refuseUnknown(content *vm.LTable) {
 	t := m.stacks[0].CreateTable(0, 1)
 	t.RawSetString("__index", m.stacks[0].NewFunction(func(L *vm.LState) int {
 		name, _ := textual(L.Get(2))
-		if redis := content.RawGetString("redis"); name == "server" && redis != vm.LNil { // as Valkey calls it
+		if redis := content.RawGetString("redis"); name == "server" && redis != vm.LNil { // Valkey's alias
 			L.Push(redis)
 			return 1
 		}
@@ -136,7 +137,7 @@ func (m *Machine) refuseUnknown(content *vm.LTable) {
 	content.Metatable = t
 }
 
-// content is what a table has: that of a frozen one is elsewhere.
+// unwrapFrozen returns the table behind a frozen view, or t itself if it is not frozen.
 func (m *Machine) content(t *vm.LTable) *vm.LTable {
 	if t.Metatable == vm.LNil {
 		return t
@@ -147,7 +148,7 @@ func (m *Machine) content(t *vm.LTable) *vm.LTable {
 	return t
 }
 
-// changeable raises an error if a table is frozen.
+// checkWritable raises an error if t is frozen.
 func (m *Machine) changeable(L *vm.LState, t *vm.LTable) {
 	if t.Metatable == vm.LNil {
 		return

@@ -61,7 +61,7 @@ func TestAScriptThatHoldsTooMuchIsStopped(t *testing.T) {
 	})
 }
 
-// What a script makes and forgets does not count.
+// Unreachable values do not count toward the limit.
 func TestMemoryThatIsNotHeldIsFree(t *testing.T) {
 	eachDialect(t, func(t *testing.T, d lua.Dialect) {
 		script := "local n = 0 for i = 1, 500 do local s = string.rep('x', 1e5) n = n + #s end return n"

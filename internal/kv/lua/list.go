@@ -46,7 +46,7 @@ func (m *Machine) tableConcat(L *vm.LState) int {
 	return 1
 }
 
-// visit calls the function of argument 2, and tells whether it returned something.
+// visit calls the function in argument 2 and reports whether it returned a non-nil value, which it leaves on the stack.
 func visit(L *vm.LState, key, value vm.LValue) bool {
 	L.Push(L.Get(2))
 	L.Push(key)
@@ -127,7 +127,7 @@ func (m *Machine) tableInsert(L *vm.LState) int {
 	return 0
 }
 
-// shift makes room at a position, one by one.
+// shift moves the elements from position to length up by one index, one at a time.
 func (m *Machine) shift(L *vm.LState, t *vm.LTable, position, length int) {
 	for i := length + 1; i > position; i-- {
 		m.spend(L, 1)

@@ -9,53 +9,52 @@ import (
 )
 
 const (
-	callDepth      = 8192 // functions that call each other
-	protectedDepth = 2048 // the same within pcall
-	keptStacks     = 4    // for the next run
+	callDepth      = 8192 // maximum call depth
+	protectedDepth = 2048 // maximum call depth inside pcall
+	keptStacks     = 4    // stacks kept for the next run
 	firstRegister  = 8 << 10
 	maxRegisters   = 512 << 10
-	// Arrays end here: the interpreter reserves memory for all elements up to the largest key, but for keys
-	// beyond this one.
+	// maxArray is the largest index in a table's array part. gopher-lua allocates every slot up to the largest such
+	// index, and stores larger keys in the hash part.
 	maxArray = 1 << 20
 )
 
-// Env is what a script gets for one run.
+// Env is the environment of one script run.
 type Env struct {
-	// Name is the SHA1 of a script, or the name of a function. Error replies have it.
+	// Name is the SHA1 of a script or the name of a function. It appears in error replies.
 	Name string
 	Keys [][]byte
 	Args [][]byte
-	// Seed decides what math.random returns.
+	// Seed seeds math.random.
 	Seed uint64
 	// Steps and Bytes limit the run; 0 means DefaultSteps and DefaultBytes.
 	Steps int64
 	Bytes int64
-	// Budget is asked before the script takes much memory. It may be nil.
+	// Budget, if not nil, must grant large amounts of memory before the script uses them.
 	Budget Budget
-	// Call executes a command, and adds one reply in the version that reply.Proto says: 2, or 3 after
-	// redis.setresp(3). The arguments are valid until it returns. It is asked for every command, so it
-	// refuses unknown and forbidden ones. It returns how many steps the command was worth; its arguments and
-	// its reply are counted already.
+	// Call executes a command and appends one reply in the protocol version reply.Proto, which is 2, or 3 after
+	// redis.setresp(3). args is valid only until Call returns. Call receives every command, so it must reject unknown
+	// and forbidden ones. It returns the cost in steps, excluding the arguments and the reply, which the machine
+	// charges for.
 	Call func(args [][]byte, reply *command.Reply) (steps int64)
-	// Log gets the messages of redis.log, with levels from 0 (debug) to 3 (warning). It may be nil.
+	// Log, if not nil, receives the messages of redis.log, with levels from 0 (debug) to 3 (warning).
 	Log func(level int, text string)
-	// Allowed tells whether the user may run a command, and whether there is such a command. If it is nil,
-	// everything is allowed.
+	// Allowed reports whether the user may run a command and whether the command exists. If nil, everything is allowed.
 	Allowed func(args [][]byte) (allowed, known bool)
 }
 
-// Machine runs one program at a time. It takes some 0.1 ms and 1 MiB to make one, so it is kept for the
-// next run; nothing that a script does is left then.
+// Machine runs one program at a time. Building one takes about 0.1 ms and 1 MiB, so machines should be reused. No
+// script state carries over between runs.
 type Machine struct {
-	dialect Dialect      // that it was built for
-	stacks  []*vm.LState // the first is the one of the script; protected calls have others
-	level   int          // how many are in use
+	dialect Dialect      // the dialect it was built for
+	stacks  []*vm.LState // the main stack, then those of protected calls
+	level   int          // number of stacks in use
 	env     *Env
 	meter   meter
 
-	globals   *vm.LTable // _G as scripts see it: a frozen table
-	variables *vm.LTable // what is in it
-	loading   *vm.LTable // what is in it while a library registers its functions
+	globals   *vm.LTable // _G as scripts see it: a frozen view
+	variables *vm.LTable // contents of globals
+	loading   *vm.LTable // contents of globals while a library registers its functions
 	frozen    map[*vm.LTable]*vm.LTable
 	hidden    map[string]*vm.Upvalue
 	null      *vm.LUserData // cjson.null
@@ -66,28 +65,28 @@ type Machine struct {
 	coroutines scheduler
 	random     uint64
 	json       jsonSettings
-	version    uint8 // of the replies to redis.call
+	version    uint8 // protocol version of replies to redis.call
 	identities map[vm.LValue]int
 	registered []registration
-	registers  bool // functions may be registered now
+	registers  bool // redis.register_function is allowed
 
-	body     func(L *vm.LState) // of the current run
+	body     func(L *vm.LState) // body of the current run
 	entry    *vm.LFunction
 	traced   *vm.LFunction // callTraced
-	listed   *vm.LFunction // what ipairs returns
+	listed   *vm.LFunction // the iterator that ipairs returns
 	commands commandBuffer
 }
 
 var limitArrays = sync.OnceFunc(func() { vm.MaxArrayIndex = maxArray + 1 })
 
-// New makes a machine.
+// New returns a new Machine.
 func New() *Machine {
 	limitArrays()
 	return &Machine{}
 }
 
-// Run executes a script, and adds its reply, which may be an error. It returns an error only if the
-// script was stopped: the reply says so, and the caller has to undo what the script has written.
+// Run executes a script and appends its reply, which may be an error reply. The result is non-nil only if the script
+// exceeded a limit. In that case the reply says so, and the caller must roll back the script's writes.
 func (m *Machine) Run(p *Program, env *Env, reply *command.Reply) *Stopped {
 	return m.run(p.dialect, env, reply, func(L *vm.LState) {
 		m.variables.RawSetString("KEYS", m.list(L, env.Keys))
@@ -107,7 +106,7 @@ func (m *Machine) run(dialect Dialect, env *Env, reply *command.Reply, body func
 	return m.meter.stopped
 }
 
-// execute calls body so that nothing that goes wrong in it gets out.
+// execute runs body in protected mode, returning any Lua error or Go panic as an error.
 func (m *Machine) execute(dialect Dialect, env *Env, body func(L *vm.LState)) error {
 	if len(m.stacks) == 0 || m.dialect != dialect {
 		m.dialect = dialect
@@ -131,7 +130,7 @@ func (m *Machine) execute(dialect Dialect, env *Env, body func(L *vm.LState)) er
 	return err
 }
 
-// clean forgets a run. After a severe error the interpreter is made anew.
+// reset clears the state of a run. After a panic or an exceeded limit, the next run rebuilds the interpreter.
 func (m *Machine) clean() {
 	m.env, m.body, m.registered, m.registers = nil, nil, nil, false
 	m.identities, m.meter.budget = nil, nil
@@ -152,7 +151,7 @@ func (m *Machine) build() {
 	})
 	m.meter.machine = m
 	L.SetContext(&m.meter)
-	L.Options.RegistrySize = 256 // of the others
+	L.Options.RegistrySize = 256 // for stacks created later
 	m.stacks = []*vm.LState{L}
 	m.traced = L.NewFunction(callTraced)
 	m.frozen, m.shownMetatables = map[*vm.LTable]*vm.LTable{}, map[vm.LValue]*vm.LTable{}
@@ -176,7 +175,7 @@ func (m *Machine) build() {
 	m.openLibraries()
 }
 
-// function makes the main function of a program callable.
+// function returns a closure for the main function of a program.
 func (m *Machine) function(L *vm.LState, main *vm.FunctionProto) *vm.LFunction {
 	f := L.NewFunctionFromProto(main)
 	for i, name := range main.DbgUpvalues {
@@ -194,28 +193,28 @@ func (m *Machine) list(L *vm.LState, items [][]byte) *vm.LTable {
 	return t
 }
 
-// spend counts work that a function does, in steps, and ends the script if that was too much.
+// chargeSteps charges for work done in Go and stops the script if it exceeds a limit.
 func (m *Machine) spend(L *vm.LState, steps int) {
 	if !m.meter.spend(int64(steps)) {
 		L.Error(vm.LString(m.meter.stopped.Error()), 0)
 	}
 }
 
-// take counts the bytes of a text before it is made. Making it is work, too.
+// chargeBytes charges for a string before it is allocated, both its memory and the steps to build it.
 func (m *Machine) take(L *vm.LState, bytes int) {
 	if !m.meter.take(int64(bytes)) || !m.meter.spend(int64(bytes)/64) {
 		L.Error(vm.LString(m.meter.stopped.Error()), 0)
 	}
 }
 
-// grow counts bytes of a text that a function is still making. Who calls it takes them off in the end; an
-// error does, too.
+// chargeBuffer charges for the growth of a buffer under construction. The caller subtracts the bytes from meter.buffers
+// when it is done; if an error is raised, protect does so.
 func (m *Machine) grow(L *vm.LState, bytes int) {
 	m.take(L, bytes)
 	m.meter.buffers += int64(bytes)
 }
 
-// push returns a text to the script.
+// pushBytes charges for text and pushes it as a string.
 func (m *Machine) push(L *vm.LState, text []byte) {
 	m.take(L, len(text))
 	L.Push(vm.LString(text))

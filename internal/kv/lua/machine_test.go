@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/lua"
 )
 
-// eval runs a script in a machine; redis.call answers with its arguments.
+// eval runs a script on m, with a redis.call that echoes its arguments.
 func eval(t testing.TB, m *lua.Machine, d lua.Dialect, source string, env lua.Env) string {
 	t.Helper()
 	p, err := d.Compile([]byte(source))

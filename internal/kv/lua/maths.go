@@ -49,7 +49,7 @@ func function1(f func(float64) float64) vm.LGFunction {
 
 func function2(f func(a, b float64) float64) vm.LGFunction {
 	return func(L *vm.LState) int {
-		b := argNumber(L, 2) // the compilers of C look at the last one first
+		b := argNumber(L, 2) // C compilers evaluate the last argument first
 		L.Push(vm.LNumber(f(argNumber(L, 1), b)))
 		return 1
 	}
@@ -93,12 +93,12 @@ func mathModf(L *vm.LState) int {
 	return 2
 }
 
-// Random numbers are those of lrand48, as in Redis: x' = x * 0x5DEECE66D + 11 modulo 2^48, of which the
-// upper 31 bits count.
+// maxRandom is the largest output of the generator, which is lrand48 as in Redis: the upper 31 bits of x' = (x *
+// 0x5DEECE66D + 11) mod 2^48.
 
 const maxRandom = math.MaxInt32
 
-// randomState makes a state of all bits of a seed.
+// randomState mixes all bits of seed into a 48-bit generator state.
 func randomState(seed uint64) uint64 {
 	seed ^= seed >> 33
 	seed *= 0xff51afd7ed558ccd

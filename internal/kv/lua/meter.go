@@ -7,31 +7,32 @@ import (
 )
 
 const (
-	// DefaultSteps is how many steps a script may take: a few seconds' worth.
+	// DefaultSteps is the default step limit of a script, a few seconds of work.
 	DefaultSteps = 50_000_000
-	// DefaultBytes is how much memory a script may hold.
+	// DefaultBytes is the default memory limit of a script.
 	DefaultBytes = 64 << 20
 
-	// A step makes at most so many bytes, apart from texts, which are counted: a table with one field.
+	// bytesPerStep is the most that one step allocates (a table with one field), apart from strings, which are charged
+	// separately.
 	bytesPerStep = 200
 
-	// A script asks for memory from the node's budget when it may hold firstReservation bytes, taking a step to make
-	// usualStepBytes. Each reservation is four times the last.
+	// A script first reserves memory from the node's budget when its estimated usage, at usualStepBytes per step,
+	// reaches firstReservation. Each reservation is four times the previous one.
 	firstReservation = 2 << 20
 	usualStepBytes   = 40
 
-	// What functions do counts for as many steps as take about as long: see BenchmarkStep.
-	tableSteps = 10 // to make a table
-	errorSteps = 40 // to catch an error
+	// Library operations cost as many steps as would take about the same time; see BenchmarkStep.
+	tableSteps = 10 // creating a table
+	errorSteps = 40 // catching an error
 )
 
-// Stopped is why a script did not end by itself.
+// Stopped is the error for a script that exceeded its step or memory limit.
 type Stopped struct {
-	Steps int64 // how many it may take, or 0
-	Bytes int64 // how many it may hold, or 0
+	Steps int64 // the step limit if it was exceeded, or 0
+	Bytes int64 // the memory limit if it was exceeded, or 0
 }
 
-// Error is the reply.
+// Error returns the error reply for the client.
 func (s *Stopped) Error() string {
 	if s.Steps > 0 {
 		return fmt.Sprintf("ERR Script stopped after %d steps, and nothing that it wrote is kept: do less in one script", s.Steps)
@@ -40,30 +41,30 @@ func (s *Stopped) Error() string {
 		"read and build less in one script", s.Bytes>>20)
 }
 
-// meter counts what a script does, and stops it. The interpreter takes it for a context, and calls Done
+// meter enforces a script's step and memory limits. It implements context.Context because the interpreter calls Done
 // before each instruction.
 //
-// Memory is counted roughly on the way: texts by their lengths, all else by steps. Only when that sum
-// reaches the limit, what can still be reached is measured, and the script goes on if it is little.
+// Memory is estimated as the script runs: strings by their length and everything else by steps. Reachable memory is
+// measured only when the estimate reaches the limit, and the script continues if the measurement is within it.
 type meter struct {
 	machine  *Machine // see machineOf
 	steps    int64
 	maxSteps int64
 	maxBytes int64
-	memory   int64 // at this step memory is measured
-	next     int64 // the smallest of maxSteps, memory and ask
-	buffers  int64 // bytes of texts that functions are making
+	memory   int64 // step at which memory is next measured
+	next     int64 // minimum of maxSteps, measureAt and reserveAt
+	buffers  int64 // bytes in buffers under construction
 	measure  func() (bytes, steps int64)
 	stopped  *Stopped
 
-	budget   Budget // nil: it is not asked
-	reserved int64  // bytes that the script may hold before the budget is asked
-	ask      int64  // at this step it may hold them
+	budget   Budget // may be nil
+	reserved int64  // bytes reserved from the budget
+	ask      int64  // step at which the estimate outgrows the reservation
 }
 
-// Budget is asked for the memory of a script. It has no influence on the steps that a script takes.
+// Budget grants memory to scripts. It does not affect their step counts.
 type Budget interface {
-	// ReserveWork reserves more bytes, of at most so many in all. False stops the script.
+	// ReserveWork reserves more bytes, toward a total of at most most bytes. Returning false stops the script.
 	ReserveWork(more, most int64) bool
 }
 
@@ -75,9 +76,9 @@ func (t *meter) start(steps, bytes int64, budget Budget, measure func() (bytes, 
 	t.next = min(t.maxSteps, t.memory, t.ask)
 }
 
-// reserve asks the budget for what the script may hold by now; false means that it has to stop.
+// reserve extends the reservation to cover the script's estimated usage and reports whether the script may continue.
 func (t *meter) reserve() bool {
-	most := t.maxBytes + t.maxBytes/2 // with the garbage of growing tables and texts
+	most := t.maxBytes + t.maxBytes/2 // allow for garbage from growing tables and strings
 	for t.steps >= t.ask {
 		covered := max(t.reserved, firstReservation)
 		total := min(4*covered, most)
@@ -97,7 +98,7 @@ var ended = func() <-chan struct{} {
 	return c
 }()
 
-// Done counts a step, and returns a closed channel when the script has to stop.
+// Done counts a step and returns a closed channel if the script must stop.
 func (t *meter) Done() <-chan struct{} {
 	if t.steps++; t.steps < t.next {
 		return nil
@@ -108,13 +109,13 @@ func (t *meter) Done() <-chan struct{} {
 	return ended
 }
 
-// spend counts steps of a function; false means that the script has to stop.
+// chargeSteps adds steps and reports whether the script may continue.
 func (t *meter) spend(steps int64) bool {
 	t.steps += steps
 	return t.steps < t.next || t.review(0)
 }
 
-// take counts bytes of a text before it is made; false means that the script has to stop.
+// chargeBytes charges for a string before it is allocated and reports whether the script may continue.
 func (t *meter) take(bytes int64) bool {
 	if bytes > t.maxBytes {
 		t.stop(&Stopped{Bytes: t.maxBytes})
@@ -126,7 +127,7 @@ func (t *meter) take(bytes int64) bool {
 	return t.steps < t.next || t.review(bytes)
 }
 
-// review looks at the limits more closely; more bytes are about to be made.
+// checkLimits is the slow path of the limit checks. It reports whether the script may continue and allocate more bytes.
 func (t *meter) review(more int64) bool {
 	if t.stopped != nil {
 		return false
@@ -147,7 +148,7 @@ func (t *meter) review(more int64) bool {
 			t.stop(&Stopped{Bytes: t.maxBytes})
 			return false
 		}
-		// Who is near the limit is not measured all the time.
+		// Leave a minimum interval, so that a script near its limit is not measured constantly.
 		t.memory = t.steps + max(t.maxBytes-held, t.maxBytes/8)/bytesPerStep
 	}
 	t.next = min(t.maxSteps, t.memory, t.ask)
@@ -156,10 +157,10 @@ func (t *meter) review(more int64) bool {
 
 func (t *meter) stop(why *Stopped) {
 	t.stopped = why
-	t.next = 0 // from now on each step comes to review
+	t.next = 0 // every later step calls checkLimits
 }
 
-// Err is why Done has ended.
+// Err returns the reason the script was stopped, or nil.
 func (t *meter) Err() error {
 	if t.stopped == nil {
 		return nil
@@ -167,8 +168,8 @@ func (t *meter) Err() error {
 	return t.stopped
 }
 
-// Deadline is there for the interface: no clock stops a script.
+// Deadline implements context.Context. Scripts have no time limit.
 func (t *meter) Deadline() (time.Time, bool) { return time.Time{}, false }
 
-// Value is there for the interface.
+// Value implements context.Context.
 func (t *meter) Value(any) any { return nil }

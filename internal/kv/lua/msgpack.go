@@ -7,7 +7,7 @@ import (
 	vm "github.com/yuin/gopher-lua"
 )
 
-// maxPackDepth is how deep tables are packed; deeper ones become nil.
+// maxPackDepth is the nesting limit for encoding. Deeper tables are encoded as nil.
 const maxPackDepth = 16
 
 func (m *Machine) msgpackLibrary() []entry {
@@ -34,7 +34,7 @@ func (m *Machine) pack(L *vm.LState) int {
 	return 1
 }
 
-// packer makes MessagePack (github.com/msgpack/msgpack/blob/master/spec.md) as cmsgpack does.
+// packer encodes MessagePack (github.com/msgpack/msgpack/blob/master/spec.md) as cmsgpack does.
 type packer struct {
 	m       *Machine
 	L       *vm.LState
@@ -44,7 +44,7 @@ type packer struct {
 
 func (p *packer) value(v vm.LValue, depth int) {
 	p.m.spend(p.L, 2)
-	if len(p.out)-p.counted > 1<<16 { // now and then is enough
+	if len(p.out)-p.counted > 1<<16 { // charge for the output in batches
 		p.m.grow(p.L, len(p.out)-p.counted)
 		p.counted = len(p.out)
 	}
@@ -119,7 +119,7 @@ func (p *packer) integer(n int64) {
 	}
 }
 
-// head adds how many elements follow, in the form for few, 16 bits or 32.
+// head appends the header of an array or map of n elements, in the shortest of the fixed, 16-bit and 32-bit forms.
 func (p *packer) head(few, bits16, bits32 byte, n int) {
 	switch {
 	case n <= 15:

@@ -7,11 +7,11 @@ import (
 	vm "github.com/yuin/gopher-lua"
 )
 
-// maxUnpackDepth keeps nested arrays from using up the stack.
+// maxUnpackDepth keeps nested values from exhausting the stack.
 const maxUnpackDepth = 4000
 
-// unpackValues reads values from argument 1. With a limit or an offset it first returns where the next
-// one begins, or -1 at the end.
+// unpackValues decodes values from argument 1. If a limit or offset is given, the first result is the offset of the
+// next value, or -1 at the end of the input.
 func (m *Machine) unpackValues(L *vm.LState, limit, offset int64) int {
 	s := argText(L, 1)
 	all := limit == 0 && offset == 0
@@ -49,11 +49,11 @@ func (m *Machine) unpackValues(L *vm.LState, limit, offset int64) int {
 type unpacker struct {
 	m     *Machine
 	L     *vm.LState
-	s     string // what is left
+	s     string // remaining input
 	depth int
 }
 
-// bytes takes off what has to be there.
+// bytes consumes n bytes, raising an error if the input is too short.
 func (u *unpacker) bytes(n int) string {
 	if n > len(u.s) {
 		fail(u.L, "Missing bytes in input.")
@@ -114,7 +114,7 @@ func (u *unpacker) value() vm.LValue {
 func (u *unpacker) text(n int) vm.LValue {
 	part := u.bytes(n)
 	u.m.take(u.L, n)
-	return vm.LString([]byte(part)) // a copy, which does not keep the whole
+	return vm.LString([]byte(part)) // copy, so that the input is not retained
 }
 
 func (u *unpacker) descend() {

@@ -8,7 +8,8 @@ import (
 	vm "github.com/yuin/gopher-lua"
 )
 
-// scanNumber reads a number as strtod does, and returns how long it is; 0 if there is none.
+// scanNumber parses a prefix of s as strtod does. It returns the number and its length in bytes, which is 0 if there is
+// none.
 func scanNumber(s string) (float64, int) {
 	start := 0
 	for start < len(s) && isSpace(s[start]) {
@@ -35,12 +36,12 @@ func scanNumber(s string) (float64, int) {
 	} else if end = scanDigits(s, digits, "eE", isDigit); end == digits {
 		return 0, 0
 	}
-	// The error says only that the number is too large: it is infinite then, as in C.
+	// The only possible error is overflow, in which case f is infinite, as in C.
 	f, _ := strconv.ParseFloat(s[start:end]+suffix, 64)
 	return f, end
 }
 
-// isHex tells whether a hexadecimal number follows, with at least one digit.
+// isHex reports whether s starts with a hexadecimal number that has at least one digit.
 func isHex(s string) bool {
 	return len(s) > 2 && s[0] == '0' && s[1]|0x20 == 'x' &&
 		(isHexDigit(s[2]) || s[2] == '.' && len(s) > 3 && isHexDigit(s[3]))
@@ -58,7 +59,7 @@ func scanWord(s string) (float64, int) {
 	return 0, 0
 }
 
-// scanDigits returns the end of digits with a point and an exponent, or start if there are none.
+// scanDigits returns the end of a run of digits with an optional point and exponent, or start if there are no digits.
 func scanDigits(s string, start int, exponent string, isDigitOf func(byte) bool) int {
 	i, count := start, 0
 	for point := false; i < len(s); i++ {
@@ -87,9 +88,10 @@ func scanDigits(s string, start int, exponent string, isDigitOf func(byte) bool)
 	return i
 }
 
-// parseNumber is how a string becomes a number: blanks around it are fine, and a zero byte ends it.
+// parseNumber converts a string to a number as Lua does: surrounding white space is allowed and a NUL byte ends the
+// string.
 func parseNumber(s string) (float64, bool) {
-	if n := len(s); n > 0 && n < 16 && isDigit(s[0]) && isDigit(s[n-1]) { // most are whole numbers
+	if n := len(s); n > 0 && n < 16 && isDigit(s[0]) && isDigit(s[n-1]) { // fast path for integers
 		whole := int64(0)
 		for i := 0; i < n && whole >= 0; i++ {
 			if whole = whole*10 + int64(s[i]-'0'); !isDigit(s[i]) {
@@ -110,7 +112,7 @@ func parseNumber(s string) (float64, bool) {
 	return f, n == len(s) || s[n] == 0
 }
 
-// numeric returns the number that a value is, or that its text says.
+// asNumber converts a number or a numeric string to a float64.
 func numeric(v vm.LValue) (float64, bool) {
 	switch v := v.(type) {
 	case vm.LNumber:
@@ -121,7 +123,7 @@ func numeric(v vm.LValue) (float64, bool) {
 	return 0, false
 }
 
-// textual returns the text of a string or a number.
+// asString converts a string or a number to a string.
 func textual(v vm.LValue) (string, bool) {
 	switch v := v.(type) {
 	case vm.LString:
@@ -132,10 +134,10 @@ func textual(v vm.LValue) (string, bool) {
 	return "", false
 }
 
-// exactDigits is the first whole number that "%.14g" writes with an exponent.
+// exactDigits is the smallest integer that "%.14g" formats with an exponent.
 const exactDigits = 1e14
 
-// appendNumber adds a number as Lua writes it, "%.14g".
+// appendNumber appends f in Lua's format, "%.14g".
 func appendNumber(dst []byte, f float64) []byte {
 	if f == math.Trunc(f) && math.Abs(f) < exactDigits && (f != 0 || !math.Signbit(f)) {
 		return strconv.AppendInt(dst, int64(f), 10)
@@ -148,7 +150,7 @@ func formatNumber(f float64) string {
 	return string(appendNumber(room[:0], f))
 }
 
-// appendPrecise is "%.Ng" in C.
+// appendPrecise appends f as C's "%.*g" does.
 func appendPrecise(dst []byte, f float64, digits int) []byte {
 	if word := special(f); word != "" {
 		return append(dst, word...)
@@ -156,8 +158,8 @@ func appendPrecise(dst []byte, f float64, digits int) []byte {
 	return strconv.AppendFloat(dst, f, 'g', digits, 64)
 }
 
-// special is how C writes what is no finite number. The sign of "not a number" differs between processors;
-// it is always the one that 0/0 has where most run.
+// formatNonFinite returns C's spelling of NaN or an infinity, and "" for a finite number. The sign of NaN depends on
+// the CPU, so it is fixed to that of 0/0 on x86.
 func special(f float64) string {
 	switch {
 	case math.IsNaN(f):
@@ -170,7 +172,7 @@ func special(f float64) string {
 	return ""
 }
 
-// toInteger cuts a number off. One that does not fit becomes the smallest, on every processor.
+// toInteger truncates f. Out-of-range values become math.MinInt64 on every CPU.
 func toInteger(f float64) int64 {
 	if f >= -(1<<63) && f < 1<<63 {
 		return int64(f)
@@ -178,7 +180,7 @@ func toInteger(f float64) int64 {
 	return math.MinInt64
 }
 
-// toUnsigned is toInteger for an unsigned number: negative ones wrap around, and what is too large becomes 0.
+// toUnsigned truncates f to an unsigned integer. Negative values wrap around, and values that are too large become 0.
 func toUnsigned(f float64) uint64 {
 	switch {
 	case f >= 1<<64:
@@ -189,7 +191,7 @@ func toUnsigned(f float64) uint64 {
 	return uint64(toInteger(f))
 }
 
-// floatBits is the format of a number; "not a number" has the same everywhere.
+// floatBits returns the IEEE 754 bits of f, with one canonical NaN on every CPU.
 func floatBits(f float64) uint64 {
 	if math.IsNaN(f) {
 		return 0xfff8 << 48
@@ -197,7 +199,7 @@ func floatBits(f float64) uint64 {
 	return math.Float64bits(f)
 }
 
-// fromBits is the number of a format. What is no number keeps nothing else.
+// fromBits returns the float with the given IEEE 754 bits, discarding the sign and payload of a NaN.
 func fromBits(bits uint64) float64 {
 	if f := math.Float64frombits(bits); !math.IsNaN(f) {
 		return f

@@ -6,7 +6,7 @@ import (
 	vm "github.com/yuin/gopher-lua"
 )
 
-// concat stands for "a .. b .. c".
+// concat implements "a .. b .. c".
 func (m *Machine) concat(L *vm.LState) int {
 	n := L.GetTop()
 	size := 0
@@ -24,7 +24,7 @@ func (m *Machine) concat(L *vm.LState) int {
 	return 1
 }
 
-// concatInSteps asks metatables, from the right.
+// concatPairwise concatenates from right to left, calling __concat metamethods where needed.
 func (m *Machine) concatInSteps(L *vm.LState, n int) int {
 	result := L.Get(n)
 	for i := n - 1; i >= 1; i-- {
@@ -41,7 +41,8 @@ func (m *Machine) concatInSteps(L *vm.LState, n int) int {
 	return 1
 }
 
-// concatValues joins two values one of which is no text, as its metatable says. The left one was argument n.
+// concatValues concatenates two values, one of which is neither a string nor a number, using __concat. a was argument
+// n.
 func (m *Machine) concatValues(L *vm.LState, a, b vm.LValue, n int) vm.LValue {
 	if callOperator(L, "__concat", a, b) {
 		v := L.Get(-1)
@@ -56,7 +57,7 @@ func (m *Machine) concatValues(L *vm.LState, a, b vm.LValue, n int) vm.LValue {
 	return nil
 }
 
-// compute makes a function that stands for an arithmetic operator.
+// compute returns a function that implements an arithmetic operator.
 func compute(event string, f func(a, b float64) float64) vm.LGFunction {
 	return func(L *vm.LState) int {
 		a, b := L.Get(1), L.Get(2)
@@ -82,7 +83,7 @@ func compute(event string, f func(a, b float64) float64) vm.LGFunction {
 	}
 }
 
-// bound makes a number of a bound of a loop.
+// bound converts a bound of a numeric for loop to a number.
 func bound(L *vm.LState) int {
 	f, ok := numeric(L.Get(1))
 	if !ok {

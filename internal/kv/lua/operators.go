@@ -6,8 +6,8 @@ import (
 	vm "github.com/yuin/gopher-lua"
 )
 
-// The interpreter asks a metatable when an operand has the wrong type. So all types but tables have one
-// here, with functions that convert texts to numbers or say what is wrong. Scripts do not see it.
+// operators returns the hidden metatable of all types except tables. The interpreter consults it when an operand has
+// the wrong type, and its metamethods either coerce strings to numbers or raise Lua's error.
 
 func (m *Machine) operators() *vm.LTable {
 	t := m.stacks[0].NewTable()
@@ -56,7 +56,8 @@ func operate(event string, compute func(a, b float64) float64) vm.LGFunction {
 	}
 }
 
-// callOperator calls what a table defines for an operation with it.
+// callOperator calls the metamethod for event of the first table operand that has one, and reports whether it found
+// one.
 func callOperator(L *vm.LState, event string, a, b vm.LValue) bool {
 	for _, v := range []vm.LValue{a, b} {
 		if _, ok := v.(*vm.LTable); !ok {
@@ -73,7 +74,7 @@ func callOperator(L *vm.LState, event string, a, b vm.LValue) bool {
 	return false
 }
 
-// operandRegister is the register that the caller's instruction has in a field.
+// operandRegister returns the given operand of the caller's current instruction, or -1.
 func operandRegister(L *vm.LState, field func(instruction) int) int {
 	fn, pc := running(L, 1)
 	if fn == nil {

@@ -8,13 +8,13 @@ import (
 
 const (
 	maxCaptures  = 32
-	maxMatch     = 10_000 // calls of match in each other
+	maxMatch     = 10_000 // recursion limit of match
 	openCapture  = -1
 	placeCapture = -2
 	escape       = '%'
 )
 
-// matcher matches patterns of Lua 5.1. Every try is a step, so that no pattern goes on for ever.
+// matcher matches Lua 5.1 patterns. Every attempt costs a step, so backtracking cannot run forever.
 type matcher struct {
 	m        *Machine
 	L        *vm.LState
@@ -25,11 +25,11 @@ type matcher struct {
 }
 
 func newMatcher(m *Machine, L *vm.LState, s, p string) *matcher {
-	p, _, _ = strings.Cut(p, "\x00") // it ends there in C, too
+	p, _, _ = strings.Cut(p, "\x00") // a NUL ends the pattern, as in C
 	return &matcher{m: m, L: L, s: s, p: p}
 }
 
-// at is a byte of the pattern, 0 behind its end.
+// at returns byte i of the pattern, or 0 past its end.
 func (t *matcher) at(i int) byte {
 	if i < len(t.p) {
 		return t.p[i]
@@ -37,7 +37,7 @@ func (t *matcher) at(i int) byte {
 	return 0
 }
 
-// find matches the pattern from p on at s, and returns the end of the match or -1.
+// find matches the pattern from offset p against the subject at offset s. It returns the end of the match or -1.
 func (t *matcher) find(s, p int) int {
 	t.level, t.depth = 0, 0
 	return t.match(s, p)
@@ -112,7 +112,7 @@ func (t *matcher) match(s, p int) int {
 	}
 }
 
-// most matches as many characters as it can, then the rest of the pattern.
+// maxExpand matches a greedy repetition followed by the rest of the pattern.
 func (t *matcher) most(s, p, end int) int {
 	n := 0
 	for s+n < len(t.s) && t.fits(t.s[s+n], p, end) {
@@ -127,7 +127,7 @@ func (t *matcher) most(s, p, end int) int {
 	return -1
 }
 
-// fewest matches the rest of the pattern as early as it can.
+// minExpand matches a lazy repetition followed by the rest of the pattern.
 func (t *matcher) fewest(s, p, end int) int {
 	for {
 		if result := t.match(s, end+1); result >= 0 {
@@ -193,7 +193,7 @@ func (t *matcher) balance(s, p int) int {
 	return -1
 }
 
-// frontier matches %f[set], and returns where the pattern goes on.
+// frontier matches %f[set] and returns the pattern offset after it, or -1.
 func (t *matcher) frontier(s, p int) int {
 	if t.at(p) != '[' {
 		fail(t.L, "missing '[' after '%%f' in pattern")
@@ -212,7 +212,7 @@ func (t *matcher) frontier(s, p int) int {
 	return end
 }
 
-// again matches what a capture has.
+// backReference matches a back-reference such as %1.
 func (t *matcher) again(s int, digit byte) int {
 	i := int(digit) - '1'
 	if i < 0 || i >= t.level || t.captures[i].length == openCapture {
@@ -267,7 +267,7 @@ func (t *matcher) fits(c byte, p, end int) bool {
 	return t.p[p] == c
 }
 
-// inSet tells whether a character is in the set between p, a bracket, and the bracket at end.
+// inSet reports whether c is in the set between the brackets at p and end.
 func (t *matcher) inSet(c byte, p, end int) bool {
 	found := true
 	if t.at(p+1) == '^' {

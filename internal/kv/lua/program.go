@@ -10,10 +10,10 @@ import (
 	"github.com/yuin/gopher-lua/parse"
 )
 
-// MaxSource is how long a script may be, in bytes.
+// MaxSource is the maximum length of a script in bytes.
 const MaxSource = 1 << 20
 
-// Program is a compiled script or library. It does not change, and all machines may share it.
+// Program is a compiled script or library. It is immutable and may be shared between machines.
 type Program struct {
 	dialect Dialect
 	main    *vm.FunctionProto
@@ -22,38 +22,38 @@ type Program struct {
 	calls   *calls
 }
 
-// Dialect is the one that the program was compiled for.
+// Dialect returns the dialect that the program was compiled for.
 func (p *Program) Dialect() Dialect { return p.dialect }
 
-// Name is the name that a library has.
+// Name returns the name of a library.
 func (p *Program) Name() string { return p.name }
 
-// Flags are those of the first line of a script.
+// Flags returns the flags from a script's shebang line.
 func (p *Program) Flags() Flags { return p.flags }
 
-// Commands returns the names of all commands that a script may call, as it writes them. It returns false if the text
-// does not tell.
+// Commands returns the names, as written, of all commands that the script may call. known is false if static analysis
+// is inconclusive.
 func (p *Program) Commands() (names []string, known bool) {
 	return p.calls.names, p.calls.ways == p.calls.plain
 }
 
-// Flags say what a script or a function wants to be allowed.
+// Flags are the options that a script or function declares.
 type Flags uint8
 
-// The flags of Redis.
+// The script flags that Redis defines.
 const (
 	NoWrites Flags = 1 << iota
 	AllowOOM
 	AllowStale
 	NoCluster
 	AllowCrossSlot
-	// Declared is set if a script has a first line "#!lua", without which old rules hold for it.
+	// Declared is set if a script has a "#!lua" line. Scripts without one follow the rules from before Redis 7.
 	Declared
 )
 
 var flagNames = []string{"no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"}
 
-// Names are the flags as clients write them.
+// Names returns the flags as clients write them.
 func (f Flags) Names() []string {
 	var names []string
 	for i, name := range flagNames {
@@ -72,7 +72,7 @@ func flagNamed(name string) (Flags, bool) {
 	return 1 << i, true
 }
 
-// Compile reads a script for EVAL. The text of an error is the one to answer.
+// Compile compiles a script for EVAL. The text of an error is suitable as a reply to the client.
 func (d Dialect) Compile(source []byte) (*Program, error) {
 	text := string(source)
 	flags, first, err := scriptHeader(text)
@@ -86,7 +86,7 @@ func (d Dialect) Compile(source []byte) (*Program, error) {
 	return &Program{dialect: d, main: main, flags: flags, calls: calls}, nil
 }
 
-// CompileLibrary reads a library for FUNCTION LOAD. The text of an error is the one to answer.
+// CompileLibrary compiles a library for FUNCTION LOAD. The text of an error is suitable as a reply to the client.
 func (d Dialect) CompileLibrary(source []byte) (*Program, error) {
 	text := string(source)
 	name, first, err := libraryHeader(text)
@@ -100,7 +100,7 @@ func (d Dialect) CompileLibrary(source []byte) (*Program, error) {
 	return &Program{dialect: d, main: main, name: name, calls: calls}, nil
 }
 
-// syntaxError words an error of the parser as Lua does.
+// syntaxError formats a parser error as Lua does.
 func syntaxError(err error, text, chunk string) error {
 	var problem *parse.Error
 	if !errors.As(err, &problem) {

@@ -2,13 +2,13 @@ package lua
 
 import vm "github.com/yuin/gopher-lua"
 
-// maxProtected is how many protected calls may be made in each other.
+// maxProtected is the nesting limit of protected calls.
 const maxProtected = 200
 
-// protect calls a function, and returns its results or the error that it raised.
+// protect calls f and returns its results or the error that it raised.
 //
-// Each such call has a stack of its own: when gopher-lua raises an error, it takes the variables of all
-// functions on a stack from the closures that use them, also of those that go on.
+// Each protected call runs on its own stack, because on an error gopher-lua closes the upvalues of every function on
+// the stack, including functions that keep running.
 func (m *Machine) protect(f vm.LValue, args ...vm.LValue) ([]vm.LValue, error) {
 	L := m.stack()
 	m.level++
@@ -22,7 +22,7 @@ func (m *Machine) protect(f vm.LValue, args ...vm.LValue) ([]vm.LValue, error) {
 	m.level--
 	m.meter.buffers = buffers
 	if problem, ok := err.(*vm.ApiError); ok { //nolint:errorlint // PCall returns nothing else, and wraps nothing
-		if problem.Type == vm.ApiErrorPanic { // an error of Go's: nobody knows what it left
+		if problem.Type == vm.ApiErrorPanic { // a Go panic leaves the stack in an unknown state
 			m.stacks = m.stacks[:m.level]
 		} else {
 			L.SetTop(0)
@@ -42,7 +42,7 @@ func valuesFrom(L *vm.LState, first int) []vm.LValue {
 	return values
 }
 
-// stack returns one that nobody uses.
+// stack returns the next unused stack.
 func (m *Machine) stack() *vm.LState {
 	if m.level == len(m.stacks) {
 		m.stacks = append(m.stacks, m.newStack(protectedDepth))
@@ -52,19 +52,19 @@ func (m *Machine) stack() *vm.LState {
 	return L
 }
 
-// newStack makes a stack with room for so many nested calls.
+// newStack creates a stack for depth nested calls.
 func (m *Machine) newStack(depth int) *vm.LState {
 	main := m.stacks[0]
 	main.Options.CallStackSize = depth
-	main.RemoveContext() // else the new one would get a child of it, and a goroutine
+	main.RemoveContext() // otherwise NewThread derives a context and starts a goroutine
 	L, _ := main.NewThread()
 	main.SetContext(&m.meter)
 	L.SetContext(&m.meter)
 	return L
 }
 
-// callTraced calls its first argument with the others. Errors have their place then. (The library would
-// write down the whole stack, which takes the square of its depth.)
+// callTraced calls its first argument with the remaining ones and records the source line of any error. This replaces
+// gopher-lua's full stack trace, which takes time quadratic in the call depth.
 func callTraced(L *vm.LState) int {
 	L.Panic = func(L *vm.LState) {
 		panic(&vm.ApiError{Type: vm.ApiErrorRun, Object: withCulprit(L, L.Get(-1)), StackTrace: "at " + innermost(L)})
@@ -73,7 +73,7 @@ func callTraced(L *vm.LState) int {
 	return L.GetTop()
 }
 
-// innermost is the line of a script that is executed, as "@user_script:1".
+// currentLine returns the innermost script line being executed, such as "@user_script:1".
 func innermost(L *vm.LState) string {
 	for level := 0; ; level++ {
 		if _, ok := L.GetStack(level); !ok {
@@ -92,8 +92,7 @@ func (m *Machine) pcall(L *vm.LState) int {
 		return pushAll(L, vm.LTrue, results)
 	}
 	v := caught(err)
-	// Redis returns the text where the error is a table with an error reply: so it was before there were such
-	// tables.
+	// For compatibility with scripts that predate error tables, Redis returns only the text of an error reply.
 	if t, ok := v.(*vm.LTable); ok {
 		if text, ok := textual(t.RawGetString("err")); ok {
 			v = vm.LString(text)
@@ -111,8 +110,9 @@ func (m *Machine) xpcall(L *vm.LState) int {
 	return pushAll(L, vm.LFalse, []vm.LValue{m.handle(L, L.Get(2), caught(err))})
 }
 
-// handle returns what the handler of an xpcall makes of an error. As in Lua 5.1, a handler that fails is called again with its
-// own error, until the C stack would overflow. The Legacy dialect returns the handler's first error.
+// callErrorHandler passes an error to an xpcall handler and returns its result. As in Lua 5.1, a handler that fails is
+// called again with its own error, until the C stack would overflow. The Legacy dialect returns the handler's first
+// error.
 func (m *Machine) handle(L *vm.LState, handler, problem vm.LValue) vm.LValue {
 	for range maxProtected {
 		if m.dialect != Legacy && handler.Type() != vm.LTFunction {

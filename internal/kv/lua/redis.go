@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// Versions that scripts see: that of the Redis whose behaviour they may expect.
+// The Redis version reported to scripts, whose behavior they can expect.
 const (
 	redisVersion       = "7.2.0"
 	redisVersionNumber = 7<<16 | 2<<8
@@ -28,7 +28,7 @@ func (m *Machine) redisLibrary() []entry {
 		{"set_repl", setRepl},
 		{"acl_check_cmd", m.aclCheck},
 		{"breakpoint", func(L *vm.LState) int {
-			L.Push(vm.LFalse) // no debugger is there
+			L.Push(vm.LFalse) // there is no debugger
 			return 1
 		}},
 		{"debug", func(*vm.LState) int { return 0 }},
@@ -53,14 +53,14 @@ func (m *Machine) constants(redis *vm.LTable) {
 	}
 }
 
-// commandBuffer holds the arguments of a command and its reply, for one call after the other.
+// commandBuffer holds a command's arguments and reply. It is reused between calls.
 type commandBuffer struct {
 	text  []byte
 	args  [][]byte
 	reply command.Reply
 }
 
-// arguments makes a command of what a function got. It returns an error as redis.call has it if it cannot.
+// arguments converts the function's arguments to a command. On failure it returns redis.call's error message.
 func (m *Machine) arguments(L *vm.LState) ([][]byte, string) {
 	n := L.GetTop()
 	if n == 0 {
@@ -90,7 +90,7 @@ func (m *Machine) arguments(L *vm.LState) ([][]byte, string) {
 		case vm.LString:
 			text = append(text, v...)
 		case vm.LNumber:
-			text = command.AppendDouble(text, float64(v)+0) // + 0: no -0
+			text = command.AppendDouble(text, float64(v)+0) // adding 0 turns -0 into 0
 		}
 		args = append(args, text[from:len(text):len(text)])
 	}
@@ -98,7 +98,7 @@ func (m *Machine) arguments(L *vm.LState) ([][]byte, string) {
 	return args, ""
 }
 
-// call is redis.call, which raises errors, and redis.pcall, which returns them.
+// call implements redis.call, which raises errors, and redis.pcall, which returns them.
 func (m *Machine) call(L *vm.LState, raises bool) int {
 	args, problem := m.arguments(L)
 	var result vm.LValue
@@ -113,7 +113,7 @@ func (m *Machine) call(L *vm.LState, raises bool) int {
 		m.spend(L, int(steps)+len(reply.Buf)/64)
 		r := replyReader{m: m, L: L, rest: reply.Buf}
 		result = r.value()
-		if cap(reply.Buf)+cap(m.commands.text) > 1<<20 { // the next one is likely shorter
+		if cap(reply.Buf)+cap(m.commands.text) > 1<<20 { // do not retain large buffers
 			m.commands = commandBuffer{}
 		}
 	}
@@ -191,8 +191,8 @@ func digest(text string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// onlyText returns the argument of a function that takes one text. It returns false after it returned an
-// error to the script.
+// singleStringArg returns the only argument of a function, which must be a string. Otherwise it pushes an error table
+// and returns false.
 func onlyText(L *vm.LState) (string, bool) {
 	text, ok := L.Get(1).(vm.LString)
 	if !ok || L.GetTop() != 1 {
@@ -218,7 +218,7 @@ func statusReply(L *vm.LState) int {
 	return 1
 }
 
-// setRepl accepts what Redis does, and changes nothing: all replicas execute a script.
+// setRepl validates its argument as Redis does but has no effect, because every replica executes the script.
 func setRepl(L *vm.LState) int {
 	if L.GetTop() != 1 {
 		failReply(L, "redis.set_repl() requires one argument.")

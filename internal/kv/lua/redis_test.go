@@ -11,8 +11,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/lua"
 )
 
-// testdata/redis.jsonl has random expressions and what Redis 7.2 answered to them. Its first line is the
-// text before each of them. Characters stand for bytes.
+// testdata/redis.jsonl holds random expressions and Redis 7.2's replies to them. Its first line is a prelude for every
+// expression. Each character encodes one byte.
 func TestExpressionsGiveWhatTheyGiveInRedis(t *testing.T) {
 	eachDialect(t, func(t *testing.T, d lua.Dialect) {
 		file, err := os.Open("testdata/redis.jsonl")

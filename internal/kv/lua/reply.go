@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// replyReader makes values of the replies to redis.call.
+// replyReader converts the RESP replies of redis.call to Lua values.
 type replyReader struct {
 	m    *Machine
 	L    *vm.LState
@@ -23,7 +23,7 @@ func (r *replyReader) line() string {
 	return line
 }
 
-// length reads how much follows; -1 is for nothing.
+// length reads the length of a bulk string or aggregate. It is -1 for null.
 func (r *replyReader) length() int {
 	n, err := strconv.Atoi(r.line())
 	if err != nil {
@@ -39,7 +39,7 @@ func (r *replyReader) text(n int) vm.LString {
 	return text
 }
 
-// value reads one reply. Version 2 has false where nothing is, version 3 nil.
+// value reads one reply. Null becomes false in RESP2 and nil in RESP3.
 func (r *replyReader) value() vm.LValue {
 	r.m.spend(r.L, 1)
 	if len(r.rest) == 0 {
@@ -77,7 +77,7 @@ func (r *replyReader) value() vm.LValue {
 		return r.named("big_number", vm.LString(r.line()))
 	case '=':
 		return r.verbatim()
-	case '|': // an attribute: scripts do not see it
+	case '|': // attributes are hidden from scripts
 		r.dictionary()
 		return r.value()
 	}
@@ -129,11 +129,11 @@ func (r *replyReader) verbatim() vm.LValue {
 }
 
 const (
-	// maxReplyDepth is how deep tables of a reply may be nested.
+	// maxReplyDepth is the nesting limit for tables in a reply.
 	maxReplyDepth = 1000
 )
 
-// respond makes the reply of a script of the value that it returned.
+// writeReply converts a script's return value to a reply.
 func (m *Machine) respond(L *vm.LState, v vm.LValue, reply *command.Reply) {
 	a := answer{m: m, L: L, reply: reply, counted: len(reply.Buf)}
 	a.value(v, 0)
@@ -143,7 +143,7 @@ type answer struct {
 	m       *Machine
 	L       *vm.LState
 	reply   *command.Reply
-	counted int // bytes of the reply
+	counted int // reply bytes already charged for
 }
 
 func (a *answer) value(v vm.LValue, depth int) {
@@ -152,7 +152,7 @@ func (a *answer) value(v vm.LValue, depth int) {
 		a.reply.Error("ERR reached lua stack limit")
 		return
 	}
-	if written := len(a.reply.Buf) - a.counted; written > 1<<16 { // now and then is enough
+	if written := len(a.reply.Buf) - a.counted; written > 1<<16 { // charge for the output in batches
 		a.m.grow(a.L, written)
 		a.counted = len(a.reply.Buf)
 	}
@@ -179,7 +179,7 @@ func (a *answer) value(v vm.LValue, depth int) {
 	}
 }
 
-// special answers tables that stand for another kind of reply.
+// special writes t if it represents a reply other than an array, such as {err=...}, and reports whether it did.
 func (a *answer) special(t *vm.LTable, depth int) bool {
 	if text, ok := textual(t.RawGetString("err")); ok {
 		a.reply.Error(text)
@@ -241,7 +241,7 @@ func (a *answer) count(t *vm.LTable) int {
 	return n
 }
 
-// verbatim adds a text with its format, which has three letters.
+// verbatim writes a verbatim string with its three-letter format.
 func (a *answer) verbatim(format, text string) {
 	if a.reply.Proto < 3 {
 		a.reply.BulkString(text)
@@ -253,7 +253,7 @@ func (a *answer) verbatim(format, text string) {
 	a.reply.Buf = append(append(b, text...), "\r\n"...)
 }
 
-// list answers the elements from 1 to the first that is missing.
+// list writes the elements of t up to the first nil as an array.
 func (a *answer) list(t *vm.LTable, depth int) {
 	n := 0
 	for t.RawGet(vm.LNumber(n+1)) != vm.LNil {
@@ -265,7 +265,7 @@ func (a *answer) list(t *vm.LTable, depth int) {
 	}
 }
 
-// respondFailure answers an error that ended a script, with its place.
+// writeError writes the reply for an error that ended a script, including its source position.
 func (m *Machine) respondFailure(err error, reply *command.Reply, name string) {
 	if m.meter.stopped != nil {
 		reply.Error(m.meter.stopped.Error())

@@ -7,12 +7,12 @@ import (
 	"github.com/yuin/gopher-lua/ast"
 )
 
-// Names of functions that take the place of operations. No script can write them.
+// Names of the functions that replace operators. They are not valid identifiers, so scripts cannot refer to them.
 const (
 	hiddenConcat = "(concat)" // a .. b: numbers have 14 digits, and memory is counted
-	hiddenPower  = "(power)"  // a ^ b: the same on every processor
+	hiddenPower  = "(power)"  // a ^ b: identical on every CPU
 	hiddenModulo = "(modulo)" // a % b: rounded as in Lua 5.1
-	hiddenSet    = "(set)"    // t[k] = v: a large k takes no memory unseen
+	hiddenSet    = "(set)"    // t[k] = v: charges for the memory that a large k allocates
 	hiddenKey    = "(key)"    // {[k] = v}
 	hiddenBound  = "(bound)"  // for i = "1", ARGV[1]
 	hiddenExtend = "(extend)" // {50 values, ...}
@@ -21,17 +21,18 @@ const (
 var hiddenNames = []string{hiddenConcat, hiddenPower, hiddenModulo, hiddenSet, hiddenKey, hiddenBound, hiddenExtend}
 
 const (
-	maxDepth     = 10_000 // of a syntax tree: the compiler calls itself for each level
+	maxDepth     = 10_000 // syntax tree depth; the compiler recurses on each level
 	maxNames     = 1 << 15
-	maxArguments = 100 // of one call: a function has some 200 registers
+	maxArguments = 100 // per call; a function has about 200 registers
 	maxListItems = 25_000
-	// An array grows at once to the key that is set. Up to this one nobody looks.
+	// Setting an index grows the array to that size at once. Constant indexes up to maxUncheckedKey are not charged
+	// for.
 	freeKey = 256
-	// The compiler stores values of a table constructor in groups of so many.
+	// listGroup is the batch size in which the compiler stores the items of a table constructor.
 	listGroup = 50
 )
 
-// declareHidden makes the hidden functions known to the function that follows.
+// declareHidden returns a statement that declares the hidden functions as locals of the enclosing chunk.
 func declareHidden() ast.Stmt {
 	declaration := &ast.LocalAssignStmt{Names: hiddenNames}
 	declaration.SetLine(1)
@@ -40,10 +41,10 @@ func declareHidden() ast.Stmt {
 
 // rewriter works around some bugs of gopher-lua's compiler. Only the Legacy dialect uses it, so it must not change.
 type rewriter struct {
-	functions int  // around the current place
+	functions int  // function nesting depth
 	varArgs   bool // the main function uses ...
 	depth     int
-	names     int // and constants: the compiler looks for each among all before
+	names     int // number of names and constants; the compiler searches them linearly
 	err       error
 }
 
@@ -93,8 +94,8 @@ func (r *rewriter) statement(s ast.Stmt) ast.Stmt {
 		r.all(s.Exprs)
 		_, isFunction := first(s.Exprs).(*ast.FunctionExpr)
 		if len(s.Names) == 1 && isFunction && s.LastLine() == 0 {
-			// In "local f = function() f() end" the inner f is another one; only "local function f" means
-			// itself. The compiler tells them apart by the number of names.
+			// In "local f = function() f() end" the inner f refers to an outer variable; only "local function f" is
+			// recursive. The compiler distinguishes the two by the number of names.
 			s.Names = append(s.Names, "(none)")
 		}
 	case *ast.FuncCallStmt:
@@ -142,8 +143,8 @@ func first(list []ast.Expr) ast.Expr {
 	return list[0]
 }
 
-// assignment computes all values first, and lets functions store them in tables. (The compiler mixes
-// up "a, b = b, a".)
+// assignment rewrites s to evaluate all values first and to store table fields through hiddenSet. The compiler
+// miscompiles "a, b = b, a".
 func (r *rewriter) assignment(s *ast.AssignStmt) ast.Stmt {
 	r.all(s.Lhs)
 	r.all(s.Rhs)
@@ -194,7 +195,7 @@ func callStatement(line int, object, key, value ast.Expr) ast.Stmt {
 	return s
 }
 
-// bound lets a function look at a bound of a loop, unless it is certainly a number.
+// bound wraps a loop bound in a runtime check unless it is certain to be a number.
 func (r *rewriter) bound(e ast.Expr, which string) ast.Expr {
 	e = r.expression(e)
 	switch e.(type) {
@@ -204,7 +205,8 @@ func (r *rewriter) bound(e ast.Expr, which string) ast.Expr {
 	return call(e.Line(), hiddenBound, e, at(e.Line(), &ast.StringExpr{Value: which}))
 }
 
-// isFreeKey tells whether storing at a key needs no look: names, and small numbers.
+// isUncheckedKey reports whether a store at key needs no runtime check, which holds for string, boolean and small
+// number literals.
 func isFreeKey(key ast.Expr) bool {
 	switch k := key.(type) {
 	case *ast.StringExpr, *ast.TrueExpr, *ast.FalseExpr:
@@ -216,7 +218,7 @@ func isFreeKey(key ast.Expr) bool {
 	return false
 }
 
-// single cuts the results of a call, or of ..., to one.
+// single truncates the results of a call or of "..." to one value.
 func single(e ast.Expr) ast.Expr {
 	switch e := e.(type) {
 	case *ast.FuncCallExpr:

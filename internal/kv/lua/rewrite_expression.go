@@ -67,7 +67,8 @@ func (r *rewriter) expression(e ast.Expr) ast.Expr {
 	return e
 }
 
-// isWhole tells whether an expression is a whole number, by which the interpreter divides as Lua does.
+// isIntegerLiteral reports whether e is a nonzero integer literal below 2^32, for which the interpreter's % matches
+// Lua's.
 func isWhole(e ast.Expr) bool {
 	n, ok := e.(*ast.NumberExpr)
 	if !ok {
@@ -83,14 +84,14 @@ func (r *rewriter) function(e *ast.FunctionExpr) {
 	r.functions--
 }
 
-// name counts what the compiler has to look for.
+// name counts a name or constant against maxNames.
 func (r *rewriter) name(line int) {
 	if r.names++; r.names > maxNames {
 		r.fail(line, "the script has more than %d names and constants", maxNames)
 	}
 }
 
-// number writes a number so that the compiler reads the one that Lua means: it takes 010 for 8.
+// number normalizes a numeral, because the compiler would read 010 as octal.
 func (r *rewriter) number(e *ast.NumberExpr) ast.Expr {
 	f, ok := parseNumber(e.Value)
 	if !ok {
@@ -107,7 +108,7 @@ func (r *rewriter) number(e *ast.NumberExpr) ast.Expr {
 	return e
 }
 
-// concat makes one call of a chain a .. b .. c, or a few of a very long one.
+// concat turns a chain a .. b .. c into one call, or into nested calls if it is very long.
 func (r *rewriter) concat(e *ast.StringConcatOpExpr) ast.Expr {
 	var parts []ast.Expr
 	for {
@@ -127,8 +128,8 @@ func (r *rewriter) concat(e *ast.StringConcatOpExpr) ast.Expr {
 	return call(parts[0].Line(), hiddenConcat, parts...)
 }
 
-// table keeps the compiler from a mistake: when fields with keys follow a full group of values, it
-// stores the group again, with other values. And it overwrites a full group with what ... gives.
+// table works around two compiler bugs. If keyed fields follow a full batch of items, the batch is stored again with
+// wrong values; and the results of "..." overwrite a full batch that precedes them.
 func (r *rewriter) table(e *ast.TableExpr) ast.Expr {
 	var named, listed []*ast.Field
 	for _, field := range e.Fields {
@@ -140,7 +141,7 @@ func (r *rewriter) table(e *ast.TableExpr) ast.Expr {
 		if field.Key = r.expression(field.Key); !isFreeKey(field.Key) {
 			field.Key = call(e.Line(), hiddenKey, field.Key)
 		}
-		field.Value = single(field.Value) // else the compiler takes it for more values of the list
+		field.Value = single(field.Value) // otherwise the compiler treats extra results as list items
 		named = append(named, field)
 	}
 	if len(listed) > maxListItems {
@@ -163,7 +164,7 @@ func (r *rewriter) table(e *ast.TableExpr) ast.Expr {
 	return e
 }
 
-// isMultiple tells whether an expression may give any number of values.
+// isMultiple reports whether e can have any number of results.
 func isMultiple(e ast.Expr) bool {
 	switch e := e.(type) {
 	case *ast.FuncCallExpr:

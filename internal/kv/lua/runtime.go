@@ -28,8 +28,9 @@ var standardRuntime = &codegen.Runtime{
 // operationEnv marks the functions of standardRuntime.
 var operationEnv = &vm.LTable{Metatable: vm.LNil}
 
-// operation makes a function of the runtime. The call takes some instructions more than the Legacy dialect needs for the same
-// operation; refund gives steps back, so that scripts take about as many in both. It is less than the call ever takes.
+// operation wraps f as a runtime function. Calling it takes more instructions than the same operation in the Legacy
+// dialect, so refund steps are credited to keep the dialects' step counts close. refund must be less than the minimum
+// cost of the call.
 func operation(f func(*Machine, *vm.LState) int, refund int64) *vm.LFunction {
 	return &vm.LFunction{IsG: true, Env: operationEnv, GFunction: func(L *vm.LState) int {
 		m := machineOf(L)
@@ -44,7 +45,7 @@ func static(f vm.LGFunction) func(*Machine, *vm.LState) int {
 
 func machineOf(L *vm.LState) *Machine { return L.Context().(*meter).machine }
 
-// lengthOperator is #v. Lua 5.1 does not consult a table's metatable for it.
+// lengthOperator implements #v. Lua 5.1 does not consult a table's metatable for it.
 func (m *Machine) lengthOperator(L *vm.LState) int {
 	switch v := L.Get(1).(type) {
 	case vm.LString:

@@ -2,8 +2,8 @@ package lua
 
 import vm "github.com/yuin/gopher-lua"
 
-// sorter sorts as Lua 5.1 does, comparison by comparison, so that equal elements end in the same order:
-// quicksort with the median of three (Sedgewick, Algorithms in Modula-3).
+// sorter performs exactly the comparisons of Lua 5.1's sort, so that equal elements end up in the same order. The
+// algorithm is median-of-three quicksort (Sedgewick, Algorithms in Modula-3).
 type sorter struct {
 	m    *Machine
 	L    *vm.LState
@@ -29,7 +29,7 @@ func (m *Machine) tableSort(L *vm.LState) int {
 	return 0
 }
 
-// at is an element; the first is 1. There is nil around the list.
+// at returns the element at the 1-based index i, or nil if i is out of range.
 func (s *sorter) at(i int) vm.LValue {
 	if i < 1 || i > len(s.list) {
 		return vm.LNil
@@ -76,7 +76,7 @@ func (s *sorter) sort(low, high int) {
 			return
 		}
 		split := s.partition(low, high, middle)
-		if split-low < high-split { // the smaller part first, so that the calls stay few
+		if split-low < high-split { // recurse into the smaller part to bound the depth
 			s.sort(low, split-1)
 			low = split + 1
 		} else {
@@ -86,7 +86,7 @@ func (s *sorter) sort(low, high int) {
 	}
 }
 
-// partition puts smaller elements than that in the middle before it, and returns where it is then.
+// partition partitions the range around the element at middle and returns the pivot's final index.
 func (s *sorter) partition(low, high, middle int) int {
 	pivot := s.at(middle)
 	s.swap(middle, high-1)

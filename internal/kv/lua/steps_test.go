@@ -7,8 +7,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/lua"
 )
 
-// BenchmarkStep shows how long a step takes, whatever a script does: what takes much longer than the others has to
-// count for more.
+// BenchmarkStep measures the time per step of various operations. An operation that is much slower than the rest should
+// be charged more steps.
 func BenchmarkStep(b *testing.B) {
 	const steps = 1_000_000
 	for _, work := range []struct{ name, script string }{

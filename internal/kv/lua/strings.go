@@ -36,7 +36,7 @@ func (m *Machine) stringLibrary() []entry {
 	}
 }
 
-// fromEnd is the position that a negative one means: -1 is the last character.
+// fromEnd resolves a negative position, where -1 is the last character.
 func fromEnd(i int64, length int) int64 {
 	if i < 0 {
 		i += int64(length) + 1
@@ -74,7 +74,7 @@ func (m *Machine) stringChar(L *vm.LState) int {
 	return 1
 }
 
-// stringDump returns something that no script can load, as in Redis.
+// stringDump returns a placeholder that cannot be loaded. Redis does not load bytecode either.
 func stringDump(L *vm.LState) int {
 	if f := argFunction(L, 1); f.IsG {
 		fail(L, "unable to dump given function")
@@ -88,7 +88,7 @@ func stringLen(L *vm.LState) int {
 	return 1
 }
 
-// mapped makes a function that changes each character. Only letters of ASCII have cases.
+// mapBytes returns a function that applies change to each byte of a string. Case conversion is ASCII-only.
 func (m *Machine) mapped(change func(byte) byte) vm.LGFunction {
 	return func(L *vm.LState) int {
 		s := argText(L, 1)
@@ -135,7 +135,7 @@ func (m *Machine) stringSub(L *vm.LState) int {
 	return 1
 }
 
-// pushPart returns a part of a text. It is a copy, so that it does not keep the whole.
+// pushSubstring pushes a copy of part, so that the original string is not retained.
 func (m *Machine) pushPart(L *vm.LState, part string) {
 	m.take(L, len(part))
 	L.Push(vm.LString(strings.Clone(part)))
@@ -182,7 +182,8 @@ func (m *Machine) search(L *vm.LState, places bool) int {
 	return 1
 }
 
-// pushCaptures returns all captures to the script, or the whole match if there are none and it is wanted.
+// pushCaptures pushes all captures and returns their number. If there are none and whole is set, it pushes the whole
+// match.
 func (t *matcher) pushCaptures(start, end int, whole bool) int {
 	n := t.level
 	if n == 0 && whole {

@@ -12,7 +12,7 @@ func (m *Machine) structLibrary() []entry {
 	return []entry{{"pack", m.structPack}, {"unpack", m.structUnpack}, {"size", m.structSize}}
 }
 
-// maxStructInteger is how many bytes an integer may have.
+// maxStructInteger is the maximum size of an integer in bytes.
 const maxStructInteger = 32
 
 // structFormat reads a format such as ">I2i4c0", option by option.
@@ -28,8 +28,8 @@ func (m *Machine) newStructFormat(L *vm.LState) *structFormat {
 	return &structFormat{m: m, L: L, rest: cutAtZero(argText(L, 1)), alignment: 1}
 }
 
-// next returns an option and its size, and how many bytes are left out before it at a position. Options
-// that only change the format are executed.
+// next returns the next option, its size, and the padding that aligns it at position. It applies options that change
+// the byte order or alignment.
 func (f *structFormat) next(position int) (option byte, size, skipped int) {
 	f.m.spend(f.L, 1)
 	option, f.rest = f.rest[0], f.rest[1:]
@@ -200,7 +200,7 @@ func (m *Machine) structUnpack(L *vm.LState) int {
 		case 'd':
 			L.Push(vm.LNumber(fromBits(f.order().Uint64([]byte(data[position : position+8])))))
 		case 'c':
-			if size == 0 { // the number before says it
+			if size == 0 { // the previous value is the length
 				length, ok := numeric(L.Get(-1))
 				if results == 0 || !ok {
 					fail(L, "format 'c0' needs a previous size")

@@ -6,9 +6,8 @@ import (
 	vm "github.com/yuin/gopher-lua"
 )
 
-// The interpreter has an array in each table, as long as its largest key, and looks for its length from
-// the end. So all changes of arrays come here: memory is counted before it is reserved, and an array does
-// not end in nil.
+// gopher-lua sizes a table's array part to its largest index and finds the length by scanning from the end. All array
+// writes therefore go through this file, which charges for memory before it is allocated and trims trailing nils.
 
 // store sets t[key], without metamethods.
 func (m *Machine) store(L *vm.LState, t *vm.LTable, key, value vm.LValue) {
@@ -55,7 +54,7 @@ func (m *Machine) storeAt(L *vm.LState, t *vm.LTable, i int, value vm.LValue) {
 	}
 }
 
-// setIndex is t[key] = value with metamethods. The table was argument n.
+// setIndex performs object[key] = value with metamethods. object was argument n.
 func (m *Machine) setIndex(L *vm.LState, object, key, value vm.LValue, n int) {
 	for range 100 {
 		t, isTable := object.(*vm.LTable)
@@ -84,13 +83,13 @@ func (m *Machine) setIndex(L *vm.LState, object, key, value vm.LValue, n int) {
 	fail(L, "loop in settable")
 }
 
-// set stands for "t[key] = value".
+// set implements "t[key] = value".
 func (m *Machine) set(L *vm.LState) int {
 	m.setIndex(L, L.Get(1), L.Get(2), L.Get(3), 1)
 	return 0
 }
 
-// key looks at a key in a table constructor, which the interpreter stores itself.
+// key validates and charges for a key in a table constructor, which the interpreter then stores itself.
 func (m *Machine) key(L *vm.LState) int {
 	switch k := L.Get(1).(type) {
 	case vm.LNumber:
@@ -117,12 +116,12 @@ func (m *Machine) extend(L *vm.LState) int {
 	return 1
 }
 
-// next returns what follows a key: first the list in its order, then all else in the order in which it
-// was first set. It returns nil at the end.
+// next returns the entry after key, or nil at the end. It visits the array part in index order, then the other keys in
+// insertion order.
 func (m *Machine) next(L *vm.LState, t *vm.LTable, key vm.LValue) (vm.LValue, vm.LValue) {
 	before := 0
 	if k, ok := key.(vm.LNumber); ok && k >= 1 && k <= maxArray && k == vm.LNumber(int(k)) {
-		if before = int(k); before > t.Len() { // the end of the list was taken off meanwhile
+		if before = int(k); before > t.Len() { // the array shrank during iteration
 			before = t.Len()
 			key = vm.LNumber(before)
 			if before == 0 {
@@ -135,12 +134,12 @@ func (m *Machine) next(L *vm.LState, t *vm.LTable, key vm.LValue) (vm.LValue, vm
 		following, value = t.Next(following)
 	}
 	if k, ok := following.(vm.LNumber); ok && int(k) > before+16 {
-		m.spend(L, (int(k)-before)/16) // nothing was there for long
+		m.spend(L, (int(k)-before)/16) // charge for skipping a long gap
 	}
 	return following, value
 }
 
-// each calls f with all keys and values.
+// each calls f for every entry of t.
 func (m *Machine) each(L *vm.LState, t *vm.LTable, f func(key, value vm.LValue)) {
 	t = m.content(t)
 	for key, value := m.next(L, t, vm.LNil); key != vm.LNil; key, value = m.next(L, t, key) {

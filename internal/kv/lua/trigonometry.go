@@ -6,10 +6,10 @@ import (
 	"sync"
 )
 
-// angleBits is enough to take the largest float modulo pi/2 with 100 good bits left.
+// angleBits is enough precision to reduce the largest float modulo pi/2 with 100 significant bits left.
 const angleBits = 1300
 
-// bigHalfPi is pi/2 = 2 (4 arctan 1/5 - arctan 1/239), after Machin.
+// bigHalfPi returns pi/2 = 2 (4 arctan 1/5 - arctan 1/239), by Machin's formula.
 var bigHalfPi = sync.OnceValue(func() *big.Float {
 	unit := new(big.Int).Lsh(big.NewInt(1), angleBits+64)
 	arctan := func(inverse int64) *big.Int {
@@ -32,7 +32,8 @@ var bigHalfPi = sync.OnceValue(func() *big.Float {
 	return f.SetMantExp(f, -(angleBits + 64))
 })
 
-// quadrant returns an angle between -pi/4 and pi/4, and how many quarters of a turn were taken off.
+// quadrant reduces x to an angle between -pi/4 and pi/4, and returns it with the number of quarter turns removed,
+// modulo 4.
 func quadrant(x float64) (exact, int) {
 	if math.Abs(x) < math.Pi/4 {
 		return exact{x, 0}, 0
@@ -65,7 +66,7 @@ func series(x exact, isSine bool) exact {
 	return t
 }
 
-// sineOf returns the sine of an angle after some quarters of a turn.
+// sineOf returns the sine of x + more*pi/2.
 func sineOf(x float64, more int) exact {
 	angle, quarters := quadrant(x)
 	quarters += more
@@ -134,9 +135,9 @@ func atan(x float64) float64 {
 
 func atan2(y, x float64) float64 {
 	if x == 0 || y == 0 || noAngle(x) || noAngle(y) {
-		return math.Atan2(y, x) // constants, but for an infinite one
+		return math.Atan2(y, x) // special cases with constant results
 	}
-	// Their ratio decides; it must not be lost on the way.
+	// Only the ratio matters, so scale both values to avoid overflow and underflow.
 	_, e := math.Frexp(x)
 	_, f := math.Frexp(y)
 	if f-e > 1000 {

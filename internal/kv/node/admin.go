@@ -66,8 +66,7 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 	return s, nil
 }
 
-// inCluster checks a request's cluster ID. A node without a cluster takes no request that
-// needs one.
+// checkClusterID returns an error unless the node belongs to the cluster with the given ID.
 func (n *Node) inCluster(id string) error {
 	have := n.clusterID()
 	if have == "" {
@@ -114,7 +113,7 @@ func (n *Node) CreateReplica(_ context.Context, req cluster.CreateReplica) error
 	return n.openReplica(req.Partition, req.ID, &wal.Replica{Replica: req.ID, Create: w.Create})
 }
 
-// onReplica runs fn on the owner of a replica that is here.
+// withReplica runs fn on the shard goroutine that owns the local replica of partition p.
 func (n *Node) onReplica(clusterID string, p uint32, fn func(*replica.Replica) error) error {
 	if err := n.inCluster(clusterID); err != nil {
 		return err
@@ -193,8 +192,8 @@ func (n *Node) RemoveReplica(ctx context.Context, req cluster.RemoveReplica) err
 	return nil
 }
 
-// stillMember refuses the removal of a replica that was taken out by configuration without,
-// if this node knows a later one that has it. 0: it is not known which one it was.
+// checkNotMember returns an error if r is a member of a configuration later than the one that removed it, whose index
+// is without. An index of 0 means unknown and skips the check.
 func stillMember(r *replica.Replica, without uint64) error {
 	if config := r.Status().Config; without != 0 && config.Index > without && config.Has(r.ID()) {
 		return fmt.Errorf("partition %d: replica %d was removed in configuration %d, but is a member of the later configuration %d on "+
@@ -210,7 +209,7 @@ func (n *Node) ForceSoleVoter(_ context.Context, req cluster.SoleVoter) error {
 	return n.onReplica(req.ClusterID, req.Partition, func(r *replica.Replica) error { return r.ForceSoleVoter(&req) })
 }
 
-// ClusterSettings returns the settings that are in force here.
+// ClusterSettings returns the cluster settings that this node has applied.
 func (n *Node) ClusterSettings() cluster.Settings {
 	if v := n.view.Load(); v != nil {
 		return v.m.Settings
@@ -218,7 +217,7 @@ func (n *Node) ClusterSettings() cluster.Settings {
 	return cluster.DefaultSettings()
 }
 
-// Format returns the latest format of batches that all nodes know; 0 before there is a cluster.
+// Format returns the latest batch format that all nodes support, or 0 before the node has joined a cluster.
 func (n *Node) Format() int {
 	if v := n.view.Load(); v != nil {
 		return v.m.Format()
@@ -226,7 +225,7 @@ func (n *Node) Format() int {
 	return 0
 }
 
-// Layout says which databases are whole. Before there is a cluster none has a key.
+// Layout returns which databases are single-partition. Before the node has joined a cluster, all of them are empty.
 func (n *Node) Layout() ring.Layout {
 	if v := n.view.Load(); v != nil {
 		return v.m.Databases
@@ -234,8 +233,8 @@ func (n *Node) Layout() ring.Layout {
 	return ring.Spread
 }
 
-// MemoryLimit returns the most bytes that data may take; 0 means no limit.
+// MemoryLimit returns the memory limit for data in bytes; 0 means no limit.
 func (n *Node) MemoryLimit() uint64 { return uint64(n.admission.ledger.Usage().Limit) }
 
-// MemoryPeak returns the most bytes that the data has taken since the node was started.
+// MemoryPeak returns the peak memory use of the data since the node started.
 func (n *Node) MemoryPeak() uint64 { return uint64(n.admission.ledger.Usage().Peak) }

@@ -19,7 +19,7 @@ import (
 func TestARemovedReplicaStaysAwayAndItsIDIsUsedUp(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 2, 1, 1)
-	s := seats[1] // has no copy yet
+	s := seats[1] // has no replica yet
 	id := seats[0].node.clusterID()
 	create := func(replicaID uint64) error {
 		return s.node.CreateReplica(t.Context(), cluster.CreateReplica{ClusterID: id, Partition: 0, ID: replicaID})
@@ -35,7 +35,7 @@ func TestARemovedReplicaStaysAwayAndItsIDIsUsedUp(t *testing.T) {
 	require.NoError(t, create(6))
 }
 
-// TestAReplicaWithoutANameIsRemoved: the log has lost the record that said which one it was.
+// A replica's ID is unknown if the log has lost its creation record.
 func TestAReplicaWithoutANameIsRemoved(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 2, 1, 1)[1]
@@ -47,7 +47,7 @@ func TestAReplicaWithoutANameIsRemoved(t *testing.T) {
 	require.NoError(t, s.node.CreateReplica(t.Context(), create))
 }
 
-// TestTheLargestReplicaIDIsRefused: a tombstone names the ID behind that of its replica.
+// A tombstone stores the replica's ID plus one, which must not overflow.
 func TestTheLargestReplicaIDIsRefused(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 1, 1)[0]
@@ -55,7 +55,7 @@ func TestTheLargestReplicaIDIsRefused(t *testing.T) {
 	err := s.node.CreateReplica(t.Context(), cluster.CreateReplica{ClusterID: id, Partition: 0, ID: math.MaxUint64})
 	require.ErrorIs(t, err, cluster.ErrInvalid)
 	require.ErrorContains(t, err, "replica ID 18446744073709551615 (1 to 18446744073709551613) is out of range")
-	require.Eventually(t, func() bool { // right after an election all changes are refused
+	require.Eventually(t, func() bool { // changes are rejected right after an election
 		config := s.node.replica(0).Status().Config
 		err = s.node.ChangeConfig(t.Context(), cluster.ChangeConfig{
 			ClusterID: id, ExpectedIndex: config.Index, AddLearners: []cluster.Replica{{ID: math.MaxUint64, Node: "x"}},
@@ -65,7 +65,7 @@ func TestTheLargestReplicaIDIsRefused(t *testing.T) {
 	require.ErrorIs(t, err, cluster.ErrInvalid)
 }
 
-// TestAReplicaThatIsAMemberAgainIsNotRemoved: who asks has seen an earlier configuration.
+// A removal based on an old configuration must not delete a replica that is a member of a later one.
 func TestAReplicaThatIsAMemberAgainIsNotRemoved(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 2, 1, 1)
@@ -85,7 +85,6 @@ func TestAReplicaThatIsAMemberAgainIsNotRemoved(t *testing.T) {
 	require.Nil(t, s.node.replica(0))
 }
 
-// TestANodeWithoutAClusterSaysSo, whatever it is asked to do for one.
 func TestANodeWithoutAClusterSaysSo(t *testing.T) {
 	n := newSeat(t, "n1").node
 	for name, err := range map[string]error{
@@ -100,8 +99,7 @@ func TestANodeWithoutAClusterSaysSo(t *testing.T) {
 	}
 }
 
-// TestAMapThatNoCoordinatorWouldSendIsRefused: after one of these no later map would be
-// taken, or the node would know nobody any more.
+// Accepting one of these maps would make all later maps look stale, or disconnect the node from all its peers.
 func TestAMapThatNoCoordinatorWouldSendIsRefused(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 2, 2, 2)
@@ -141,7 +139,7 @@ func TestAnOlderMapIsNotTaken(t *testing.T) {
 	require.Len(t, seats[0].node.view.Load().m.Members, 2)
 }
 
-// TestANodeWhoseLogIsLostDoesNotStart: it would vote as if it had promised nothing.
+// A node that started without its log could vote against its earlier promises.
 func TestANodeWhoseLogIsLostDoesNotStart(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 1, 1)[0]
@@ -151,7 +149,7 @@ func TestANodeWhoseLogIsLostDoesNotStart(t *testing.T) {
 	require.ErrorContains(t, err, "the log was lost")
 }
 
-// TestAForwardedWriteWhoseNodeDiesIsNotSentAgain: it may have been executed.
+// The write may have been executed, so resending it could apply it twice.
 func TestAForwardedWriteWhoseNodeDiesIsNotSentAgain(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 1, 1)[0]
@@ -166,8 +164,8 @@ func TestAForwardedWriteWhoseNodeDiesIsNotSentAgain(t *testing.T) {
 	require.Equal(t, "$-1\r\n", forward("GET", "k"), "a read is asked again")
 }
 
-// TestANodeAnswersWhileAChangeWaitsForTheLog: on a full volume that lasts until there is
-// room, and then somebody has to hear that it is full, and calls have to end.
+// On a full volume, mapMu is held until space is freed. Meanwhile the node must still report its status and expire
+// calls.
 func TestANodeAnswersWhileAChangeWaitsForTheLog(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 1, 1)[0]

@@ -12,7 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/transport"
 )
 
-// admissionRetry is how soon a write that waits for room is looked at again.
+// admissionRetry is the interval at which a write that waits for capacity is checked again.
 const admissionRetry = 10 * time.Millisecond
 
 // A capacity report travels as the reply to a request that was never sent, which earlier releases ignore.
@@ -24,14 +24,14 @@ type admission struct {
 	ledger *capacity.Ledger
 	volume *volume
 	clock  replica.Clock
-	// broadcast sends a reply to every peer, and hasPeers tells whether there is one.
+	// broadcast sends a reply to every peer, and hasPeers reports whether there are any.
 	broadcast func(*transport.ForwardReply)
 	hasPeers  func() bool
-	// wake has a replica flushed, and afterFunc runs a function later.
+	// wake schedules a flush of a replica, and afterFunc runs a function after a delay.
 	wake      func(*replica.Replica)
 	afterFunc func(time.Duration, func())
 
-	waking sync.Map // the replicas for which a timer runs
+	waking sync.Map // replicas with a pending wake-up timer
 }
 
 var _ replica.Gate = (*admission)(nil)
@@ -56,7 +56,7 @@ func (a *admission) announce(now int64) {
 	})
 }
 
-// receive takes a peer's capacity report, and tells whether the reply is one.
+// receive handles a peer's capacity report. It returns false if the reply is not one.
 func (a *admission) receive(from string, reply *transport.ForwardReply) bool {
 	if reply.ID != reportID {
 		return false
@@ -101,7 +101,7 @@ func (a *admission) ReleaseLog(bytes int64) { a.volume.reserved.Add(-bytes) }
 // Fits implements replica.Gate.
 func (a *admission) Fits(bytes int64) bool {
 	u := a.ledger.Usage()
-	return u.Limit == 0 || u.Live+u.Garbage+bytes+bytes/4 <= u.Limit // the index comes on top
+	return u.Limit == 0 || u.Live+u.Garbage+bytes+bytes/4 <= u.Limit // a quarter extra for the index
 }
 
 func (a *admission) wakeLater(r *replica.Replica) {
@@ -113,8 +113,8 @@ func (a *admission) wakeLater(r *replica.Replica) {
 	}
 }
 
-// needsRoom tells whether a write can be refused for lack of room. Deletes cannot, and neither can a write that an
-// earlier leader may have executed.
+// needsCapacity reports whether a write can be rejected for lack of memory or disk space. Deletes cannot, and neither
+// can a write that an earlier leader may have executed.
 func needsRoom(c *replica.Request) bool {
 	return c.Call.Spec.Flags&command.DenyOOM != 0 && !c.MayHaveHappened()
 }
@@ -147,7 +147,7 @@ func (a *admission) Admit(r *replica.Replica, writes []*replica.Request) (result
 	result = replica.Admission{Admitted: writes[:0]}
 	for _, c := range writes {
 		c.Delay.Begin(now, wall, c.Deadline)
-		// The coordinator of a transaction has waited for room already, and holds locks.
+		// A transaction's coordinator has already waited for capacity, and holds locks.
 		decides := c.Call.Spec.Step == command.StepDecide || c.Call.Spec.Step == command.StepCommit
 		// Deletes take log space too, so they also wait for the snapshot. They are admitted when they are overdue.
 		needsSnapshot := !mayAppend && !decides && !c.Delay.Urgency(now).Overdue
@@ -178,7 +178,8 @@ func (a *admission) Admit(r *replica.Replica, writes []*replica.Request) (result
 	return result
 }
 
-// refuse gives a call its error reply and returns true, unless it is a script: that runs, and fails if it tries to add data.
+// refuse sets the call's error reply and returns true. A script is not refused: it runs, and fails if it tries to add
+// data.
 func (a *admission) refuse(c *command.Call, v capacity.Verdict) bool {
 	if c.Spec.WhenFull != nil {
 		c.Args = c.Spec.WhenFull(c.Args, a.message(v))
@@ -218,7 +219,7 @@ func (a *admission) message(v capacity.Verdict) string {
 	return fmt.Sprintf("%s Node %s uses %s of its %s limit.", command.ErrOOM, v.Node, mebibytes(v.Used), mebibytes(v.Limit))
 }
 
-// diskAdvice says what ends a refusal for lack of storage.
+// diskAdvice tells the operator how to free enough storage for writes to resume.
 func diskAdvice(v capacity.Verdict) string {
 	const unit = 1 << 20
 	excess := v.Used + v.Growth - v.Limit

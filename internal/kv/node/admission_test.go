@@ -37,7 +37,7 @@ func (s *seat) pipeline(n int, args func(i int) []string) (refusal string) {
 	return refusal
 }
 
-// limitMemory gives a node a limit and waits until the others know it.
+// limitMemory sets a node's memory limit and waits until all nodes know it.
 func limitMemory(t *testing.T, small *seat, bytes int64, all ...*seat) {
 	small.node.admission.ledger.SetMemoryLimit(bytes)
 	partition := small.node.allReplicas()[0].Partition()
@@ -71,7 +71,7 @@ func TestOverwritesAreNeverRefused(t *testing.T) {
 			s := newSeat(t, "n1")
 			m := testMap([]*seat{s}, 1, 1)
 			m.BatchFormat = formats.Latest
-			m.Settings.CompactionBytes = mib // snapshots all the time
+			m.Settings.CompactionBytes = mib // snapshot continuously
 			publish(t, m, s)
 			waitReady(t, s)
 			limitMemory(t, s, limit, s)
@@ -208,7 +208,8 @@ func (s *seat) setDespiteSnapshots(key, value string) {
 	}
 }
 
-// No leader admits the entries that a follower missed: only the follower can keep them from filling its volume.
+// The entries that a follower missed are not subject to the leader's admission control, so the follower must protect
+// its own volume.
 func TestAFollowerWithASmallVolumeCatchesUpFromALongLog(t *testing.T) {
 	t.Parallel()
 	var seats []*seat

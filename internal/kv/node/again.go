@@ -8,7 +8,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/transport"
 )
 
-// address has a request say for which leader its write is meant, and what it was sent as before.
+// setTargetTerm records in request the term of the leader that the write is meant for and, if it is being resent, its
+// original request ID and age.
 func (n *Node) address(term uint64, c *replica.Request, request *transport.ForwardRequest) {
 	c.Address(term, request.ID, n.clock)
 	if request.Term = term; c.Sent.Lost != 0 {
@@ -16,8 +17,8 @@ func (n *Node) address(term uint64, c *replica.Request, request *transport.Forwa
 	}
 }
 
-// isAddressed takes over what address has noted, and tells whether the write is meant for the term in which this
-// node leads. If it is not, its node has missed the news.
+// acceptTargetTerm copies the fields set by setTargetTerm into the call. It returns false if this node leads in a
+// different term, in which case the sender's routing is stale and it is sent an update.
 func (n *Node) isAddressed(from cluster.NodeID, request *transport.ForwardRequest, a *remoteCall) bool {
 	if request.Term == 0 {
 		return true
@@ -30,7 +31,7 @@ func (n *Node) isAddressed(from cluster.NodeID, request *transport.ForwardReques
 	}
 	r := n.replica(c.Partition)
 	if r == nil {
-		return true // it is refused for that
+		return true // rejected later, for lack of a replica
 	}
 	leads, leading := r.Leadership()
 	if leading && leads.Term != request.Term {
@@ -40,7 +41,7 @@ func (n *Node) isAddressed(from cluster.NodeID, request *transport.ForwardReques
 	return true
 }
 
-// takeHome prepares a write that was sent to others before, since this node leads its partition by now.
+// retargetLocally prepares a previously forwarded write for local execution, now that this node leads its partition.
 func (n *Node) takeHome(term uint64, c *replica.Request) {
 	if c.Sent.Lost == 0 {
 		c.Sent = nil
@@ -49,8 +50,8 @@ func (n *Node) takeHome(term uint64, c *replica.Request) {
 	}
 }
 
-// waitForSuccessor keeps a write whose leader did not say what became of it until there is another one. If it
-// has said since then that it still leads, nobody will know: only the connection broke.
+// waitForSuccessor queues a write whose leader never reported the outcome until a new leader is elected. If the same
+// leader has announced itself since, only the connection failed, and the write fails with an unknown outcome.
 func (n *Node) waitForSuccessor(v *view, c *replica.Request) {
 	if v.routing.at(c.Partition).said.Load() > c.Sent.LostAt {
 		n.failUnknown(c)

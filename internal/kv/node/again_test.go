@@ -14,7 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
-// TestWritesHappenOnceThoughTheirLeaderDies: what other nodes had sent to it they send to the next one.
+// Writes in flight to a failed leader are resent to its successor and applied exactly once.
 func TestWritesHappenOnceThoughTheirLeaderDies(t *testing.T) {
 	const writes = 400
 	seats := startNewest(t, 3, 1, 3)
@@ -29,7 +29,7 @@ func TestWritesHappenOnceThoughTheirLeaderDies(t *testing.T) {
 		c.Client = new(command.Client)
 		s.node.Submit([]*command.Call{c})
 		if calls = append(calls, c); i == writes/2 {
-			calls[i/4].Wait() // some are answered, some are executed, and some are not
+			calls[i/4].Wait() // leaves a mix of acknowledged, executed and unexecuted writes
 			stopping.Go(leader.stop)
 		}
 	}
@@ -45,7 +45,7 @@ func TestWritesHappenOnceThoughTheirLeaderDies(t *testing.T) {
 	}
 }
 
-// TestNobodyWaitsForTheSuccessorOfALeaderThatLives: only the connection to it broke.
+// If the leader announces itself again, only the connection failed, and there is no successor to wait for.
 func TestNobodyWaitsForTheSuccessorOfALeaderThatLives(t *testing.T) {
 	driver := &pauses{}
 	now := int64(1)
@@ -67,7 +67,7 @@ func TestNobodyWaitsForTheSuccessorOfALeaderThatLives(t *testing.T) {
 	require.Contains(t, string(lost.Call.Wait()), "-"+command.UnknownResult)
 }
 
-// sleeps is a machine that sleeps for an hour each time it has told the time.
+// jumpingDriver is a driver whose clock advances by an hour after each reading.
 type sleeps struct {
 	pauses
 	now int64

@@ -18,49 +18,49 @@ import (
 )
 
 const (
-	// shipmentBytes is how many bytes of entries go into one object of the archive.
+	// shipmentBytes is the target size of the entries in one archive object.
 	shipmentBytes = 8 << 20
-	// wordEvery is how often a node says in the place that nothing was written.
+	// idleMarkerInterval is how often an idle node records in the archive that nothing was written.
 	wordEvery = time.Minute
-	// askPlaceEvery is how often it looks what others have shipped.
+	// refreshInterval is how often a node checks what other nodes have shipped.
 	askPlaceEvery = time.Minute
-	// shipTimeout bounds the work of one round.
+	// shipTimeout bounds one round.
 	shipTimeout = 5 * time.Minute
 )
 
-// archive ships the log of the partitions that this node leads to the place of the backups. A round
-// reads from the log on the volume what was committed since the last one. What was shipped, by whomever,
-// is read from the place, so a new leader goes on where the old one was, and the log need not keep
-// more than that. Whatever goes wrong, it is tried again, and nobody waits for it.
+// archive ships the logs of the partitions that this node leads to the backup location. Each round reads the newly
+// committed entries from the log on disk. The shipped position of each partition is read back from the backup location,
+// so a new leader continues where the old one stopped, and the local log only has to retain entries after it. Failures
+// are retried and never block writes.
 type archive struct {
 	underWay atomic.Bool
 	failing  atomic.Bool // the last round failed
 	urgent   atomic.Bool // the removal of a replica waits for shipFormer
 	tenures  tenures
-	next     int64  // monotonic, when the next round is due; keepHouse's
-	written  uint64 // bytes of the log at the last round; keepHouse's
+	next     int64  // monotonic time of the next round; owned by housekeeping
+	written  uint64 // log bytes written as of the last round; owned by housekeeping
 
-	// The rest belongs to the round.
+	// The remaining fields are owned by the running round.
 
 	place     cluster.BackupPlace
 	bucket    bucket.Bucket
-	shipped   map[uint32]backup.LogPart // the newest entries in the place, as far as this node knows
-	busy      bool                      // others have shipped entries lately
-	asked     int64                     // monotonic, when the place was last asked; 0: never
-	spoken    int64                     // monotonic, when the last object was written
-	applied   uint64                    // by all replicas here, at that time
-	repeated  bool                      // and at the time of the object before
-	named     time.Time                 // the time in the name of the last object
-	complaint string                    // the last one that was logged
+	shipped   map[uint32]backup.LogPart // newest archived entries known to this node
+	busy      bool                      // other nodes have shipped entries recently
+	asked     int64                     // monotonic time of the last refreshShipped; 0 if never
+	spoken    int64                     // monotonic time at which the last object was written
+	applied   uint64                    // sum of the local applied indexes at that time
+	repeated  bool                      // the sum was the same for the object before
+	named     time.Time                 // timestamp in the last object's name
+	complaint string                    // last error logged
 }
 
-// archives tells whether the log is to be archived under a map.
+// archivingEnabled reports whether m enables log archiving.
 func archives(m *cluster.Map) bool {
 	return m != nil && m.Settings.Backups.Place.URL != "" && m.Settings.Backups.LogSeconds > 0 &&
 		(m.Restore == nil || m.Restore.Finished)
 }
 
-// lookAfterArchive begins a round when one is due.
+// maybeArchiveLog starts a round if one is due.
 func (n *Node) lookAfterArchive(now int64) {
 	m, _ := n.Cluster()
 	on := archives(m) && n.opts.OpenBackups != nil
@@ -70,7 +70,7 @@ func (n *Node) lookAfterArchive(now int64) {
 		return
 	}
 	written := n.log.Stats().Bytes
-	// The log has the entries of all replicas, of which a part is led here.
+	// The log holds the entries of all local replicas, but only the leaders' entries are shipped.
 	due := now >= a.next || written-a.written >= uint64(m.ReplicationFactor)*shipmentBytes
 	if !due && !a.urgent.Load() || !a.underWay.CompareAndSwap(false, true) {
 		return
@@ -113,7 +113,7 @@ func (n *Node) ArchiveNow(ctx context.Context) error {
 	return n.shipLog(ctx, m)
 }
 
-// note logs what is new about the state of things.
+// logResult logs the result of a round if it differs from the previous one.
 func (a *archive) note(n *Node, err error) {
 	complaint := ""
 	if err != nil {
@@ -130,7 +130,8 @@ func (a *archive) note(n *Node, err error) {
 	a.failing.Store(err != nil)
 }
 
-// stands asks all replicas how far they are. applied is the sum: it changes with every write.
+// replicaPositions returns the position of every local replica, and the sum of their applied indexes, which changes
+// with every write.
 func (n *Node) stands() (all map[uint32]replica.Stand, applied uint64) {
 	all = map[uint32]replica.Stand{}
 	for _, s := range n.shards {
@@ -160,7 +161,7 @@ func (n *Node) beginRound(ctx context.Context, m *cluster.Map) error {
 	return n.shipFormer(ctx, m.ClusterID)
 }
 
-// shipLog is a round.
+// shipLog runs one round.
 func (n *Node) shipLog(ctx context.Context, m *cluster.Map) error {
 	a := &n.archive
 	if err := n.beginRound(ctx, m); err != nil { // first, because the new leader's objects would hide a gap from askPlace
@@ -218,13 +219,13 @@ func (n *Node) awaitProof(ctx context.Context, before map[uint32]replica.Stand) 
 	}
 }
 
-// upTo says what is to be shipped of a partition that this node leads.
+// shipTarget is the position up to which the log of a partition led by this node is to be shipped.
 type upTo struct {
 	replica.Stand
-	through cluster.Millis // whatever was acknowledged before is in it; 0: unknown
+	through cluster.Millis // includes every write acknowledged before this time; 0 if unknown
 }
 
-// ship writes one object, or more if there is much.
+// ship writes the new entries of the given partitions as one or more objects.
 func (a *archive) ship(ctx context.Context, n *Node, clusterID string, led []upTo) error {
 	rest := n.Pace()
 	s, err := backup.NewShipment()
@@ -250,7 +251,7 @@ func (a *archive) ship(ctx context.Context, n *Node, clusterID string, led []upT
 	return a.put(ctx, n, s, clusterID)
 }
 
-// open has the place at hand.
+// open opens the backup location, unless it is already open.
 func (a *archive) open(n *Node, place cluster.BackupPlace) error {
 	if a.bucket != nil && a.place == place {
 		return nil
@@ -263,7 +264,7 @@ func (a *archive) open(n *Node, place cluster.BackupPlace) error {
 	return nil
 }
 
-// askPlace learns what is in the place, so that it need not be kept here.
+// refreshShipped reads the archived position of each partition, and allows the local log to discard entries up to it.
 func (a *archive) askPlace(ctx context.Context, n *Node, clusterID string) error {
 	shipped, err := backup.Shipped(ctx, a.bucket, clusterID, time.UnixMilli(n.clock.WallMillis()))
 	if err != nil {
@@ -281,21 +282,20 @@ func (a *archive) askPlace(ctx context.Context, n *Node, clusterID string) error
 	return nil
 }
 
-// first returns where to go on with a partition.
+// resumeIndex returns the index of the next entry to ship for a partition.
 func (a *archive) first(log *wal.Group, p upTo) uint64 {
 	known := a.shipped[p.Partition]
 	term, err := log.Term(known.Last)
 	if known.Last > p.Applied || err == nil && term != known.Term {
-		// What was shipped was lost here with the end of a log that is not synced at once. All that is
-		// left is shipped again, and counts.
+		// Entries that were shipped have been lost locally with an unsynced log tail. Ship the whole remaining log
+		// again; it supersedes them.
 		return log.FirstIndex()
 	}
-	// If the log begins later, what is missing is seen in the place.
+	// If the log starts later, the gap is detectable in the archive.
 	return max(known.Last+1, log.FirstIndex())
 }
 
-// load puts what is new of a partition into a shipment, or as much as there is room for. done tells
-// whether that was all.
+// fill adds a partition's new entries to a shipment until it is full. done reports whether all of them were added.
 func (a *archive) load(s *backup.Shipment, n *Node, p upTo, rest func()) (done bool, err error) {
 	log := n.log.Group(p.Partition)
 	next := a.first(log, p)
@@ -325,7 +325,7 @@ func (a *archive) load(s *backup.Shipment, n *Node, p upTo, rest func()) (done b
 	return done, s.End(next-1, term, p.through)
 }
 
-// put writes an object, and lets go what is in it.
+// put uploads a shipment and allows the local log to discard its entries.
 func (a *archive) put(ctx context.Context, n *Node, s *backup.Shipment, clusterID string) error {
 	if len(s.Parts()) == 0 {
 		return nil

@@ -16,8 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// A backup and the log that the leaders have shipped since, also after one of them has died and a partition was split,
-// give the same state as the copies have.
+// A backup plus the archived log reproduces the state of the replicas, even across a leader failure and a split.
 func TestTheArchivedLogLeadsToTheStateOfTheCopies(t *testing.T) {
 	t.Parallel()
 	place := cluster.BackupPlace{URL: "file://" + t.TempDir()}
@@ -153,7 +152,7 @@ func TestNoRecoveryPointIsInsideAFlush(t *testing.T) {
 	}
 }
 
-// backUp puts the state of a node's replicas into the place.
+// backUp writes a backup of the node's replicas to the backup location.
 func backUp(t *testing.T, m *cluster.Map, n *Node) {
 	b, err := openFolder(m.Settings.Backups.Place)
 	require.NoError(t, err)

@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// TestAReadOfManyElementsHoldsNobodyUp: who submits it goes on at once, be it the loop of many clients.
+// Submit may be called from an event loop that serves many clients, so it must return before a long read runs.
 func TestAReadOfManyElementsHoldsNobodyUp(t *testing.T) {
 	t.Parallel()
 	s := startNewest(t, 1, 1, 1)[0]

@@ -7,7 +7,7 @@ import (
 
 var _ backup.Host = (*Node)(nil)
 
-// keeperPartition is the one whose leader looks after the backups.
+// backupManagerPartition is the partition whose leader manages backups.
 const keeperPartition = 0
 
 // Cluster implements backup.Host.

@@ -5,18 +5,17 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
-// batch collects the writes of one Submit for partitions that this node leads: almost
-// all. What every client locks is locked once for all of them, and they share an
-// allocation.
+// batch collects the writes of one Submit call for partitions that this node leads, which is the common case. The
+// writes share one allocation and one acquisition of each node-wide lock.
 type batch struct {
 	node   *Node
-	now    int64 // monotonic, when the calls had come
-	coming int   // calls of the Submit that are not started yet
+	now    int64 // monotonic time at which the calls arrived
+	coming int   // calls of the Submit that have not been started
 	writes []replica.Request
-	wide   *wideWrites // nil: there are none
+	wide   *wideWrites // nil if there are no cross-partition writes
 }
 
-// maxBatch bounds the memory that one write holds which has to wait.
+// maxBatch bounds the shared allocation that a single delayed write can keep alive.
 const maxBatch = 64
 
 func (b *batch) add(p command.Part, deadline int64) {
@@ -31,8 +30,8 @@ func (b *batch) add(p command.Part, deadline int64) {
 	b.writes = append(b.writes, replica.Request{Call: p.Call, Partition: p.Partition, Deadline: deadline, Asked: b.node.id})
 }
 
-// send gives the writes so far to their replicas. A write belongs to others as soon as
-// it waits or is queued.
+// send submits the collected writes to their replicas. The caller must not touch a write once it has been queued or
+// submitted.
 func (b *batch) send() {
 	n, count := b.node, len(b.writes)
 	if count == 0 {

@@ -10,10 +10,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// BenchmarkSubmit measures commands from where a connection gives them to the node
-// until their replies are there, on a node that keeps the only copies: routing,
-// proposal, log, fdatasync and apply of a SET, lease and lookup of a GET. The batch is
-// what a pipeline brings at once.
+// BenchmarkSubmit measures commands from Submit to their reply on a single node: routing, proposal, log write,
+// fdatasync and apply for SET; lease check and lookup for GET. The batch size is the pipeline depth.
 func BenchmarkSubmit(b *testing.B) {
 	seats := startCluster(b, 1, 64, 1)
 	for _, name := range []string{"SET", "GET"} {

@@ -5,7 +5,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// Division returns which partition has which slots; nil before the node is in a cluster.
+// Division returns the assignment of slots to partitions, or nil before the node has joined a cluster.
 func (n *Node) Division() *ring.Division {
 	if v := n.view.Load(); v != nil {
 		return v.division
@@ -13,8 +13,7 @@ func (n *Node) Division() *ring.Division {
 	return nil
 }
 
-// Reached returns a revision that the partition's state has certainly reached: that of the copy here.
-// It returns 0 if there is none.
+// Reached returns a lower bound on a partition's revision: the revision of the local replica, or 0 if there is none.
 func (n *Node) Reached(partition uint32) uint64 {
 	r := n.replica(partition)
 	if r == nil {
@@ -26,7 +25,7 @@ func (n *Node) Reached(partition uint32) uint64 {
 	return st.Revision()
 }
 
-// Commands returns how many commands have changed something of what this node has, since it started or got it.
+// Commands returns the number of commands that have modified the local replicas since they were opened.
 func (n *Node) Commands() (commands uint64) {
 	for _, r := range n.allReplicas() {
 		st := r.Store()
@@ -37,15 +36,15 @@ func (n *Node) Commands() (commands uint64) {
 	return commands
 }
 
-// Setting returns a setting of the cluster that clients can change; "" if nobody has. All partitions
-// have it, and one that this node leads has what was acknowledged last.
+// Setting returns a cluster setting that clients can change, or "" if it is unset. Every partition stores the settings,
+// and one that this node leads has the latest acknowledged value.
 func (n *Node) Setting(name string) (value string) {
 	n.Look(func(st *store.Store) { value = string(st.Document(store.Settings, name)) })
 	return value
 }
 
-// Look calls f with the state of a partition, for what all of them have: of one that this node leads, if it does of any.
-// It does nothing if the node has none.
+// ViewStore calls f with the store of a local replica, preferably a leader, to read metadata that all partitions share.
+// It does nothing if the node has no replicas.
 func (n *Node) Look(f func(st *store.Store)) {
 	var found *store.Store
 	for _, r := range n.allReplicas() {

@@ -10,7 +10,7 @@ import (
 const (
 	// repeatSlack is reserved on top of a measured reply, which may have grown a little.
 	repeatSlack = 1 << 10
-	// repeatPause is the pause before a read is repeated for which its leader had no memory.
+	// retryPause is the delay before retrying a read for which the leader had no memory.
 	repeatPause = 100 * time.Millisecond
 )
 
@@ -19,7 +19,7 @@ const (
 type chargedRead struct {
 	node        *Node
 	newCall     func() *command.Call
-	isAbandoned func() bool          // the client needs no reply any more
+	isAbandoned func() bool          // reports whether the client no longer needs a reply
 	then        func(*command.Reply) // the reply stays charged until it returns
 
 	account command.Account

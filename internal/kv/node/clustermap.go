@@ -20,18 +20,17 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// view is what a node that belongs to a cluster works with. It is replaced as a
-// whole when a newer map comes.
+// view is a cluster map with the routing state derived from it. It is replaced as a whole when a newer map arrives.
 type view struct {
 	m       *cluster.Map
-	closed  bool // a backup is being restored: nobody is served
+	closed  bool // a backup is being restored, so no clients are served
 	router  command.Router
 	routing *routing // lives as long as the node
-	// division is which partition has which slots, as far as the node knows.
+	// division is the assignment of slots to partitions as known to this node.
 	division *ring.Division
 }
 
-// newView makes the view of a map; routing is kept from the last one, if any.
+// newView builds the view for m, reusing the routing table of last if it is not nil.
 func (n *Node) newView(m *cluster.Map, last *view) *view {
 	v := &view{m: m, closed: m.Restore != nil && !m.Restore.Finished, router: command.Router{
 		Partitions: uint32(m.Count()),
@@ -56,7 +55,7 @@ func (n *Node) newView(m *cluster.Map, last *view) *view {
 	return v
 }
 
-// checkMap refuses a map that no coordinator would make.
+// checkMap returns an error if m is malformed.
 func checkMap(m *cluster.Map) error {
 	switch p := m.Partitions; {
 	case m.ClusterID == "" || m.Revision == 0:
@@ -82,7 +81,7 @@ func checkMap(m *cluster.Map) error {
 	return nil
 }
 
-// checkInitial refuses first replicas that no log and no Raft group could take.
+// checkInitial returns an error if the replicas are not a valid initial Raft configuration.
 func checkInitial(initial []cluster.Replica) error {
 	if len(initial) == 0 {
 		return errors.New("it has no replicas")
@@ -102,14 +101,14 @@ func checkInitial(initial []cluster.Replica) error {
 	return nil
 }
 
-// maxInitialID leaves room for the IDs to come.
+// maxInitialID bounds initial replica IDs, to leave space for later ones.
 const maxInitialID = 1 << 32
 
-// maxRevisions is by how many revisions a map may be ahead of a node's own. Each change
-// raises the revision by one. After a number that was mistyped no later map would be newer.
+// maxRevisionGap is how far a map's revision may be ahead of the node's. Each change adds one. Without this bound, a
+// mistyped revision would make every later map look stale.
 const maxRevisions = 1 << 32
 
-// checkNext refuses a map that cannot follow from what this node has.
+// checkNextMap returns an error if m is not a plausible successor of the node's current map and replicas.
 func (n *Node) checkNext(m *cluster.Map) error {
 	var have uint64
 	if v := n.view.Load(); v != nil {
@@ -169,8 +168,8 @@ func (n *Node) PublishMap(_ context.Context, m *cluster.Map) error {
 		return n.beginRestore(m)
 	}
 	n.expectUsers(m)
-	// The log names the cluster before the map file exists: a map file beside a
-	// log without that record means that the log was lost (see Open).
+	// Record the cluster ID in the log before writing the map file, so that a map file without this record proves that
+	// the log was lost (see Open).
 	if member.ClusterID == "" {
 		if err := n.writeMembership(membership{ClusterID: m.ClusterID}); err != nil {
 			return err
@@ -189,8 +188,8 @@ func (n *Node) PublishMap(_ context.Context, m *cluster.Map) error {
 	return nil
 }
 
-// keepPromises returns a map with what never changes back: a coordinator of an earlier build
-// does not know it, and leaves it out.
+// mergeMonotonicFields returns a copy of m that keeps the fields of have that must never regress. An older coordinator
+// does not know these fields and omits them.
 func keepPromises(have, m *cluster.Map) *cluster.Map {
 	next := *m
 	next.BatchFormat = max(have.BatchFormat, m.BatchFormat)
@@ -209,9 +208,8 @@ func keepPromises(have, m *cluster.Map) *cluster.Map {
 	return &next
 }
 
-// join makes the node a member: its first replicas are in the log before the node
-// counts as joined, so a crash in between leaves nothing half-started. It is safe
-// to repeat.
+// join makes the node a cluster member. Its initial replicas are durable in the log before it is marked as joined, so a
+// crash in between leaves nothing half-started. It is idempotent.
 func (n *Node) join(m *cluster.Map) error {
 	var writes []*wal.Write
 	for p, initial := range m.Initial {
@@ -232,8 +230,8 @@ func (n *Node) join(m *cluster.Map) error {
 	return n.enter(m, writes, nil)
 }
 
-// enter makes the node a member whose first replicas are in the log. states are those that they
-// begin with, by partition, if somebody has them already.
+// completeJoin marks the node as joined and starts its initial replicas, which must already be in the log. states holds
+// any preloaded stores, by partition.
 func (n *Node) enter(m *cluster.Map, writes []*wal.Write, states map[uint32]*store.Store) error {
 	if err := n.writeMembership(membership{ClusterID: m.ClusterID, Joined: true}); err != nil {
 		return err
@@ -252,7 +250,7 @@ func (n *Node) enter(m *cluster.Map, writes []*wal.Write, states map[uint32]*sto
 	return nil
 }
 
-// everHeld tells whether the log knows of a replica of p here, now or earlier.
+// hasEverHosted reports whether this node has, or has ever had, a replica of p.
 func (n *Node) everHeld(p uint32) bool {
 	n.replicasMu.RLock()
 	defer n.replicasMu.RUnlock()
@@ -271,7 +269,7 @@ func (n *Node) writeMembership(m membership) error {
 	return nil
 }
 
-// writeAndWait puts writes into the log and waits until they are durable.
+// writeAndWait appends writes to the log and waits until they are durable.
 func (n *Node) writeAndWait(ws ...*wal.Write) error {
 	if len(ws) == 0 {
 		return nil
@@ -287,7 +285,7 @@ func (n *Node) writeAndWait(ws ...*wal.Write) error {
 
 var errStopping = errors.New("the node is stopping")
 
-// useMap makes m the current map: peers, settings and routing follow it.
+// applyMap installs m as the current map and updates peers, settings and routing.
 func (n *Node) useMap(m *cluster.Map) {
 	n.viewMu.Lock()
 	last := n.view.Load()
@@ -313,18 +311,17 @@ func (n *Node) useMap(m *cluster.Map) {
 	n.transport.SetSnapshotRate(m.Settings.SnapshotBytesPerSecond)
 }
 
-// farewell is how long a node that left the map is still talked to: its clients
-// learn only with its end that they must go elsewhere, and until then it forwards
-// what they send.
+// departedPeerGrace is how long connections to a node are kept after it is removed from the map. Its clients reconnect
+// elsewhere only when it exits, and until then it forwards their commands.
 const farewell = time.Minute
 
-// former is a node that left the map.
+// departedPeer is a node that was recently removed from the map.
 type former struct {
 	address string
 	until   int64 // monotonic
 }
 
-// keepFormer notes who has left. mapMu is held.
+// recordDepartedPeers records the members that were removed between two maps. mapMu must be held.
 func (n *Node) keepFormer(before, after *cluster.Map) {
 	for _, m := range before.Members {
 		if m.ID != n.id && m.State != cluster.MemberLost && after.Member(m.ID) == nil {
@@ -333,7 +330,7 @@ func (n *Node) keepFormer(before, after *cluster.Map) {
 	}
 }
 
-// peers returns the addresses of all nodes that this one talks to. mapMu is held.
+// peers returns the addresses of all nodes that this one connects to. mapMu must be held.
 func (n *Node) peers(m *cluster.Map) map[cluster.NodeID]string {
 	peers := map[cluster.NodeID]string{}
 	for id, f := range n.former {
@@ -347,7 +344,7 @@ func (n *Node) peers(m *cluster.Map) map[cluster.NodeID]string {
 	return peers
 }
 
-// setPeers connects with the nodes of a map and those that left it lately. mapMu is held.
+// setPeers connects to the members of m and to recently departed nodes. mapMu must be held.
 func (n *Node) setPeers(m *cluster.Map) {
 	peers := n.peers(m)
 	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(peers)), func(id cluster.NodeID) bool { return id == n.id })
@@ -355,10 +352,10 @@ func (n *Node) setPeers(m *cluster.Map) {
 	n.transport.SetPeers(peers)
 }
 
-// forgetFormer ends the connections to nodes that left long ago.
+// expireDepartedPeers disconnects from departed nodes whose grace period has ended.
 func (n *Node) forgetFormer() {
 	if !n.mapMu.TryLock() {
-		return // it can wait, and what else the house needs cannot
+		return // do not block the other housekeeping tasks
 	}
 	defer n.mapMu.Unlock()
 	before := len(n.former)

@@ -14,8 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// TestACompactedLogIsReadBackAndCatchesAFollowerUp writes enough for several
-// snapshots, while one node is away for most of it.
+// TestCatchUpAndRestartAfterCompaction writes enough for several snapshots, with one node down for most of the writes.
 func TestACompactedLogIsReadBackAndCatchesAFollowerUp(t *testing.T) {
 	t.Parallel()
 	seats := []*seat{newSeat(t, "n1"), newSeat(t, "n2"), newSeat(t, "n3")}
@@ -90,7 +89,7 @@ func TestWritesThatNeedMemoryAreRefusedWhenItIsUsedUp(t *testing.T) {
 	require.Greater(t, written, 50)
 	require.Equal(t, bulk(value), seats[0].do("GET", "key-0"), "reads go on")
 	require.Equal(t, ":1\r\n", seats[0].do("DEL", "key-0"), "deletes go on")
-	n.admission.ledger.SetMemoryLimit(1) // what the delete has freed is not enough
+	n.admission.ledger.SetMemoryLimit(1) // so that the memory freed by the delete is not enough
 	require.Equal(t, "-"+command.ErrOOM+"\r\n", seats[0].exec(nil, "DEL key-1", "SET key-1 v"))
 	require.Equal(t, "*2\r\n:1\r\n:0\r\n", seats[0].exec(nil, "DEL key-1", "EXISTS key-1"), "a transaction that only deletes goes on")
 	n.admission.ledger.SetMemoryLimit(4 << 20)
@@ -98,8 +97,8 @@ func TestWritesThatNeedMemoryAreRefusedWhenItIsUsedUp(t *testing.T) {
 	require.Eventually(t, func() bool { return seats[0].do("SET", "k", "v") == "+OK\r\n" }, patience, 20*time.Millisecond, "it heals by itself")
 }
 
-// A few bytes can ask for megabytes. Many such writes at once must not be let
-// through because none of them has been executed yet.
+// A short command can allocate megabytes. A burst of them must not all be admitted merely because none has been
+// executed yet.
 func TestWritesThatMakeLongValuesAreRefusedBeforeTheyDo(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 1, 1, 1)

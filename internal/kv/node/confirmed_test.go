@@ -11,8 +11,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/transport"
 )
 
-// A volume can lose what it had on stable storage without a trace. The first
-// heartbeat tells; only that one copy may go, not the process.
+// A volume can silently lose synced data. The first heartbeat reveals that, and must quarantine only the affected
+// replica instead of crashing the process.
 func TestACopyThatHasForgottenWhatItConfirmedIsRefused(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 3, 2, 3)

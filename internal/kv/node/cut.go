@@ -16,43 +16,43 @@ import (
 
 var _ backup.Member = (*Node)(nil)
 
-// cuts are the states that this node has frozen for others, by the name of the cut.
+// snapshotSets holds the node's snapshots for backups in progress, by name.
 type cuts struct {
 	mu   sync.Mutex
 	open map[string]*cut // guarded by mu
-	last uint64          // memory in use at the last look; keepHouse's
+	last uint64          // memory in use at the last check; owned by housekeeping
 }
 
-// maxCuts is how many cuts a node takes part in at a time. Each may keep as much memory as changes
-// while it is there.
+// maxSnapshotSets limits the number of concurrent snapshot sets. Each can pin as much memory as is overwritten during
+// its lifetime.
 const maxCuts = 3
 
 var errTooManyCuts = fmt.Errorf("this node already holds snapshots for %d backups: %w", maxCuts, cluster.ErrConflict)
 
-// cut is what a node has of one.
+// snapshotSet is this node's share of one consistent cluster snapshot.
 type cut struct {
 	name string
-	ctx  context.Context // of work with the states
+	ctx  context.Context // canceled to stop reads and uploads
 	end  context.CancelFunc
 
-	used uint64 // memory in use when it began
+	used uint64 // memory in use when the set was created
 
 	mu     sync.Mutex
-	states map[uint32]*state // those that are still needed; guarded by mu, as is the rest
-	held   int64             // monotonic, when writes were stopped
-	asked  int64             // when somebody last wanted to know something
+	states map[uint32]*state // still needed; this and the following fields are guarded by mu
+	held   int64             // monotonic time at which writes were paused
+	asked  int64             // monotonic time of the last request for the set
 	ended  bool
 	upload upload
 }
 
-// state is that of one partition.
+// partitionSnapshot is the snapshot of one partition.
 type state struct {
 	frozen  *replica.Frozen
 	replica *replica.Replica
-	inUse   bool // somebody reads it, and releases it
+	inUse   bool // a reader has taken it and will release it
 }
 
-// begin makes room for a cut. used is the memory in use.
+// begin registers a new snapshot set. used is the memory currently in use.
 func (cs *cuts) begin(name string, now int64, used uint64) (*cut, error) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -65,7 +65,7 @@ func (cs *cuts) begin(name string, now int64, used uint64) (*cut, error) {
 	return c, nil
 }
 
-// find returns a cut that somebody asks for.
+// find returns the named set and records the access.
 func (cs *cuts) find(name string, now int64) (*cut, error) {
 	cs.mu.Lock()
 	c := cs.open[name]
@@ -79,7 +79,7 @@ func (cs *cuts) find(name string, now int64) (*cut, error) {
 	return c, nil
 }
 
-// close gives a cut up.
+// close removes and releases the named set.
 func (cs *cuts) close(name string) {
 	cs.mu.Lock()
 	c := cs.open[name]
@@ -90,7 +90,7 @@ func (cs *cuts) close(name string) {
 	}
 }
 
-// release frees the states that nobody reads. Who reads one frees it.
+// release frees the snapshots that are not in use. The others are freed by their readers.
 func (c *cut) release() {
 	c.end()
 	c.mu.Lock()
@@ -105,7 +105,7 @@ func (c *cut) release() {
 	}
 }
 
-// add keeps the state of a partition. It returns false if the cut has ended.
+// add adds the snapshot of a partition. It returns false if the set has been released.
 func (c *cut) add(r *replica.Replica, f *replica.Frozen) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -115,7 +115,8 @@ func (c *cut) add(r *replica.Replica, f *replica.Frozen) bool {
 	return !c.ended
 }
 
-// take returns the state of a partition to its only reader, who has to release it.
+// take hands a partition's snapshot to its only reader, which must release it. It returns nil if the snapshot is
+// missing or already taken.
 func (c *cut) take(partition uint32) *replica.Frozen {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -127,7 +128,7 @@ func (c *cut) take(partition uint32) *replica.Frozen {
 	return s.frozen
 }
 
-// all returns the states by rising partition.
+// all returns the snapshots sorted by partition.
 func (c *cut) all() []*state {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -150,8 +151,8 @@ func (n *Node) Led(context.Context) ([]uint32, error) {
 	return led, nil
 }
 
-// BeginCut is HoldCut for who cannot wait. done is called once, on any goroutine, unless the node
-// stops.
+// PauseWritesAsync pauses writes to the partitions that this node leads and snapshots them, without blocking. done is
+// called once, on any goroutine, unless the node stops.
 func (n *Node) BeginCut(name string, done func([]backup.Frozen, error)) {
 	now := n.clock.Monotonic()
 	c, err := n.cuts.begin(name, now, n.admission.ledger.Footprint())
@@ -161,7 +162,7 @@ func (n *Node) BeginCut(name string, done func([]backup.Frozen, error)) {
 	}
 	finish := func(errs []error) {
 		for _, err := range errs {
-			if err != nil && !errors.Is(err, cluster.ErrNotLeader) { // else another node is asked
+			if err != nil && !errors.Is(err, cluster.ErrNotLeader) { // on ErrNotLeader the caller asks another node
 				n.stopHolds(c)
 				n.cuts.close(name)
 				done(nil, err)
@@ -180,8 +181,8 @@ func (n *Node) BeginCut(name string, done func([]backup.Frozen, error)) {
 	})
 }
 
-// askAll has the owners of replicas call ask, each of which answers once, and calls done with all
-// answers.
+// forEachReplica calls ask for each replica on its shard goroutine, and then calls done with all results. ask must call
+// answer exactly once.
 func (n *Node) askAll(rs []*replica.Replica, done func([]error), ask func(r *replica.Replica, answer func(error))) {
 	if len(rs) == 0 {
 		done(nil)
@@ -211,7 +212,7 @@ func (n *Node) askAll(rs []*replica.Replica, done func([]error), ask func(r *rep
 	}
 }
 
-// partitions describes the frozen states.
+// partitions describes the snapshots in the set.
 func (c *cut) partitions() []backup.Frozen {
 	var out []backup.Frozen
 	for _, s := range c.all() {
@@ -223,7 +224,8 @@ func (c *cut) partitions() []backup.Frozen {
 	return out
 }
 
-// EndHold is GoOn for who cannot wait. done is called as in BeginCut.
+// ResumeWritesAsync resumes writes without blocking, and passes the duration of the pause to done, which is called as
+// in PauseWritesAsync.
 func (n *Node) EndHold(name string, done func(time.Duration, error)) {
 	now := n.clock.Monotonic()
 	c, err := n.cuts.find(name, now)
@@ -247,7 +249,7 @@ func (n *Node) EndHold(name string, done func(time.Duration, error)) {
 	}, func(r *replica.Replica, answer func(error)) { r.GoOn(name, answer) })
 }
 
-// stopHolds lets writes go on after a cut that came to nothing.
+// abortPauses resumes writes after a snapshot set has failed or been released.
 func (n *Node) stopHolds(c *cut) {
 	for _, r := range n.allReplicas() {
 		n.shardOf(r.Partition()).post(event{r: r, fn: func() { r.StopHold(c.name) }})
@@ -264,7 +266,7 @@ func (n *Node) GoOn(ctx context.Context, name string) (time.Duration, error) {
 	return wait(ctx, n, func(done func(time.Duration, error)) { n.EndHold(name, done) })
 }
 
-// wait returns what begin's answer is.
+// awaitCallback calls begin and blocks until it delivers a result, ctx is done or the node stops.
 func wait[T any](ctx context.Context, n *Node, begin func(done func(T, error))) (T, error) {
 	type answer struct {
 		value T
@@ -296,7 +298,7 @@ func (n *Node) OpenCut(_ context.Context, name string, partition uint32) (io.Rea
 	return openState{f.Open(), c.ctx}, nil
 }
 
-// openState is a state that is read as long as its cut is there.
+// snapshotReader reads a snapshot, and fails once its set has been released.
 type openState struct {
 	io.ReadCloser
 	cut context.Context

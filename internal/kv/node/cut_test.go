@@ -12,11 +12,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// TestFrozenStatesAreGivenUpBeforeWritesAreRefused shows how much memory is in use at each look.
+// Each case lists the memory in use at successive checks.
 func TestFrozenStatesAreGivenUpBeforeWritesAreRefused(t *testing.T) {
 	for _, c := range []struct {
 		name  string
-		used  []uint64 // the first one as the states are frozen; the limit is 1000
+		used  []uint64 // the first value is at snapshot time; the limit is 1000
 		given bool
 	}{
 		{"nothing changes", []uint64{990, 990, 990}, false},

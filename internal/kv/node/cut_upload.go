@@ -17,17 +17,17 @@ import (
 )
 
 const (
-	// uploadsAtOnce is how many partitions a node uploads at a time: one packs while the other
-	// waits for the place.
+	// maxConcurrentUploads is the number of partitions uploaded at a time: one is compressed while the other waits for
+	// the network.
 	uploadsAtOnce = 2
-	// uploadRests leaves both together a quarter of a processor: enough for 2 GB a minute.
+	// uploadSleepRatio limits the two uploads to a quarter of a CPU in total, enough for 2 GB a minute.
 	uploadRests = 7
-	// uploadTries is how often it tries one, with pauses of uploadPause and more.
+	// uploadAttempts is the number of attempts per partition. The backoff starts at uploadBackoff and doubles.
 	uploadTries = 5
 	uploadPause = time.Second
 )
 
-// upload is the way of a cut's states to their place.
+// upload is the progress of uploading a snapshot set.
 type upload struct {
 	begun   bool
 	done    atomic.Uint64 // bytes of keys and values
@@ -58,7 +58,7 @@ func (n *Node) UploadCut(_ context.Context, u backup.Upload) error {
 	return nil
 }
 
-// upload puts all states into the place, the largest partitions among them when their turn comes.
+// upload uploads all snapshots of a set to the backup location, in partition order.
 func (n *Node) upload(c *cut, u *backup.Upload, place bucket.Bucket) {
 	stop := n.endWithNode(c)
 	defer stop()
@@ -81,7 +81,7 @@ func (n *Node) upload(c *cut, u *backup.Upload, place bucket.Bucket) {
 	workers.Wait()
 }
 
-// endWithNode ends the work with a cut when the node stops, until the returned function is called.
+// cancelOnStop cancels the set's context if the node stops before the returned function is called.
 func (n *Node) endWithNode(c *cut) (stop func()) {
 	over := make(chan struct{})
 	go func() {
@@ -94,7 +94,7 @@ func (n *Node) endWithNode(c *cut) (stop func()) {
 	return func() { close(over) }
 }
 
-// uploadState uploads one state and frees it.
+// uploadSnapshot uploads one snapshot and releases it.
 func (n *Node) uploadState(c *cut, u *backup.Upload, place bucket.Bucket, frozen *replica.Frozen) {
 	partition := frozen.Partition
 	if c.take(partition) == nil {
@@ -126,7 +126,7 @@ func (n *Node) uploadState(c *cut, u *backup.Upload, place bucket.Bucket, frozen
 		case <-c.ctx.Done():
 		}
 		if c.ctx.Err() != nil {
-			return // whoever ended it knows why
+			return // the reason is reported by the code that canceled
 		}
 	}
 	problem := backup.ProblemOf(fmt.Errorf("partition %d: %w", partition, err))
@@ -134,12 +134,12 @@ func (n *Node) uploadState(c *cut, u *backup.Upload, place bucket.Bucket, frozen
 	c.fail(problem)
 }
 
-// lasting tells whether an error stays for as long as a backup lasts.
+// isPermanent reports whether retrying an upload after err is pointless.
 func lasting(err error) bool {
 	return errors.Is(err, bucket.ErrNoBucket) || errors.Is(err, bucket.ErrRefused) || errors.Is(err, bucket.ErrFull)
 }
 
-// free forgets a state that was released.
+// remove deletes a released snapshot from the set.
 func (c *cut) free(partition uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -152,7 +152,7 @@ func (c *cut) noteStored(s backup.Stored) {
 	c.upload.stored = append(c.upload.stored, s)
 }
 
-// fail ends the work with a cut. Who looks at it is told why.
+// fail releases the set and records the first problem for status requests.
 func (c *cut) fail(problem *cluster.BackupProblem) {
 	c.mu.Lock()
 	if c.upload.problem == nil {
@@ -173,13 +173,13 @@ func (n *Node) LookAtCut(_ context.Context, name string) (*backup.Uploaded, erro
 	return &backup.Uploaded{Done: c.upload.done.Load(), Stored: append([]backup.Stored(nil), c.upload.stored...), Problem: c.upload.problem}, nil
 }
 
-// counted writes the state of a partition at a pace that clients do not feel, and counts it. A
-// state as it is written is longer than its keys and values.
+// progressWriter throttles the upload of a snapshot so that it does not affect clients, and counts its progress. The
+// count is capped at limit because an encoded snapshot is larger than its keys and values.
 type counted struct {
 	w     io.Writer
 	done  *atomic.Uint64
 	most  uint64
-	bytes uint64 // that are in done
+	bytes uint64 // added to done by this writer
 	rest  func()
 }
 
@@ -203,8 +203,8 @@ func (c *counted) takeBack() {
 	c.bytes = 0
 }
 
-// lookAfterCuts gives up states that nobody asks for any more, and all of them when writes would
-// soon lack the memory that they keep, or are starved of it.
+// expireSnapshotSets releases snapshot sets that have been abandoned. It also aborts them if writes are starved of the
+// memory that they pin, or soon will be.
 func (n *Node) lookAfterCuts(now int64, memory capacity.Usage, starved bool) {
 	cs := &n.cuts
 	used, limit, last := uint64(memory.Live+memory.Garbage), uint64(memory.Limit), cs.last
@@ -218,7 +218,7 @@ func (n *Node) lookAfterCuts(now int64, memory capacity.Usage, starved bool) {
 	if len(all) == 0 {
 		return
 	}
-	soon := used // at the look after the next one, at the same pace
+	soon := used // extrapolated two checks ahead
 	if used > last {
 		soon += 2 * (used - last)
 	}

@@ -1,35 +1,33 @@
-// Package node is everything that one kvnode process does: it owns the volume, the
-// log and all replicas on it, routes every command to the leader of its
-// partition, and tells the coordinator what it sees. It decides nothing about
-// placement, and needs no coordinator to serve, to elect leaders or to restart.
+// Package node implements a kvnode process. A node owns a volume with the log and the replicas on it, routes every
+// command to the leader of its partition, and reports its status to the coordinator. It makes no placement decisions,
+// and does not need the coordinator to serve clients, elect leaders or restart.
 //
-// # The way of a write
+// # The write path
 //
-// From a connection to the disks of a majority, and back:
+// A write travels from a connection to the disks of a majority and back:
 //
-//	resp                 reads commands, and submits those of all its clients together
-//	Node.Submit          one part for each partition that a call concerns
-//	 batch.add           the writes of partitions that this node leads
+//	resp                     reads commands and submits them in batches
+//	Node.Submit              splits a call into one part per partition
+//	 batch.add               collects writes for partitions that this node leads
 //	 batch.send
-//	  waiting.enter      in order; behind others if there was no leader for them
-//	  Node.propose       not behind one that was refused
-//	   Replica.Submit    the queue of the partition's replica
-//	shard.round          takes what has come for its replicas
-//	 Replica.Flush       proposes the queue as one entry
-//	 shard.flush         the entries of all partitions to the log, messages to the peers
-//	wal                  one write and one sync for all of them
-//	Replica.apply        when a majority has it: executes the commands
+//	  writeOrder.admit       queues a write if earlier ones await a leader
+//	  Node.propose           rejects a write that follows a rejected one
+//	   Replica.Submit        appends to the replica's queue
+//	shard.round              processes the events for its replicas
+//	 Replica.Flush           proposes the queue as one entry
+//	 shard.flush             passes entries to the log and messages to peers
+//	wal                      one write and one sync for all partitions
+//	Replica.apply            executes the commands once they are committed
 //	 shard.Finish
-//	  Node.answered      by a replica here
-//	   Node.settle       decides: reply, or try again
-//	    Node.reply       to the client
+//	  Node.onReplicaOutcome
+//	   Node.handleOutcome    replies or retries
+//	    Node.reply           completes the client's call
 //
-// A write whose partition another node leads takes Node.send and Node.forward in place
-// of the batch. There it comes in by Node.Forward, goes on from Node.propose, and
-// Node.settle sends the reply back, which is settled here (Node.ForwardReply). Without a
-// leader it waits (Node.later) until there is one, its time is over, or its client has
-// left.
+// If another node leads the partition, the write goes through Node.send and Node.forward instead of the batch. The
+// leader receives it in Node.Forward and continues at Node.propose. Its Node.handleOutcome sends the reply back to
+// Node.ForwardReply on the first node. If there is no leader, the write is queued (Node.retryOrFail) until one is
+// elected, its deadline passes or its client disconnects.
 //
-// Reads are answered at once by a leader with a lease (Node.readNow), else they take the
-// same way without the log.
+// A leader with a lease answers reads immediately (Node.tryLeaseRead). Other reads follow the write path, but bypass
+// the log.
 package node

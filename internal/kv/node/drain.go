@@ -9,12 +9,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
-// handOversAtOnce is how many partitions a shard gives away at a time. Each has no leader
-// for a moment, and that moment is as long as the work that all of them make together.
+// maxConcurrentTransfers limits the leadership transfers that a shard runs at a time. Each partition is briefly
+// leaderless, and that gap grows with the number of concurrent transfers.
 const handOversAtOnce = 2
 
-// Drain implements cluster.Admin. When it returns, the other nodes have the outcome of all
-// that they had this one do, and ask it no more: it can go without anybody noticing.
+// Drain implements cluster.Admin. When it returns nil, the other nodes have the outcome of every request that they
+// forwarded here and have stopped sending more, so the node can exit without affecting them.
 func (n *Node) Drain(ctx context.Context) error {
 	n.draining.Store(true)
 	for calm := false; ; {
@@ -34,8 +34,8 @@ func (n *Node) Drain(ctx context.Context) error {
 	}
 }
 
-// handOver gives leaderships away, a few at a time. It tells whether there are more that
-// another voter could have, or writes whose outcome the next leader will show.
+// transferLeaderships starts a few leadership transfers on each shard. It reports whether any are in progress, or any
+// writes are waiting for the next leader to resolve their outcome.
 func (n *Node) handOver() (busy bool) {
 	for _, s := range n.shards {
 		s.do(func() { busy = s.handOver() || slices.ContainsFunc(s.inOrder, (*replica.Replica).Unsettled) || busy })
@@ -43,8 +43,9 @@ func (n *Node) handOver() (busy bool) {
 	return busy
 }
 
-// handOver is called again when one of those that it gives away has gone. It goes on
-// behind the last one, so that a partition which nobody takes does not keep the others.
+// transferLeaderships starts transfers up to the limit and reports whether any are in progress. It is called again
+// whenever one completes. It proceeds round-robin, so that a partition without a willing successor does not block the
+// others.
 func (s *shard) handOver() (underWay bool) {
 	count := 0
 	for _, r := range s.inOrder {

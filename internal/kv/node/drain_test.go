@@ -9,8 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestWhoStopsAfterADrainLeavesNoOutcomeOpen: clients of the other nodes, whose writes it
-// has proposed, notice nothing.
+// Clients of other nodes see no errors when a drained node stops, even if it proposed their writes.
 func TestWhoStopsAfterADrainLeavesNoOutcomeOpen(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 3, 16, 3)

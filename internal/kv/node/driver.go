@@ -12,8 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// Transport is what a node needs of its peer connections. A *transport.Transport
-// does it over TCP.
+// Transport is the node's interface to its peers. *transport.Transport implements it over TCP.
 type Transport interface {
 	SetPeers(addresses map[cluster.NodeID]string)
 	SetSnapshotRate(bytesPerSecond int64)
@@ -28,15 +27,13 @@ type Transport interface {
 	Close()
 }
 
-// Driver takes the place of the machine: a node with a driver has no goroutines,
-// timers or sockets of its own, and one goroutine can run many. It is for
-// simulations; without one a node uses the real things.
+// Driver replaces the runtime environment in simulations. A node with a driver has no goroutines, timers or sockets of
+// its own, so one goroutine can run many nodes.
 type Driver interface {
 	replica.Clock
 	// AfterFunc runs fn once, when d has passed on the monotonic clock.
 	AfterFunc(d time.Duration, fn func())
-	// Loop runs round after wake was called, and again whenever period has
-	// passed.
+	// Loop runs round after each call of wake, and at least once per period.
 	Loop(period time.Duration, round func()) (wake func())
 	// Background runs fn later; fn may block in Transport.SendSnapshot.
 	Background(fn func())
@@ -46,10 +43,10 @@ type Driver interface {
 	Transport(c transport.Config) Transport
 }
 
-// Log returns the node's log, for those who look inside.
+// Log returns the node's write-ahead log, for inspection.
 func (n *Node) Log() *wal.Log { return n.log }
 
-// Replicas returns the replicas on this node by rising partition.
+// Replicas returns the local replicas sorted by partition.
 func (n *Node) Replicas() []*replica.Replica { return n.allReplicas() }
 
 // afterFunc runs fn once, after d.
@@ -83,7 +80,7 @@ func (n *Node) await(done <-chan struct{}) bool {
 	}
 }
 
-// driven starts the loops of a node with a driver.
+// startDriven registers the node's loops with its driver.
 func (n *Node) driven() {
 	for _, s := range n.shards {
 		s.wakeUp = n.opts.Driver.Loop(n.timing.Tick, func() { s.round() })
@@ -92,8 +89,7 @@ func (n *Node) driven() {
 	n.wakeHouse = n.opts.Driver.Loop(houseInterval, n.lookAfterHouse)
 }
 
-// stopDriven ends the shards of a node with a driver, which calls nothing of it
-// any more.
+// stopDriven closes the shards of a node with a driver. The driver must not call the node afterwards.
 func (n *Node) stopDriven() {
 	for _, s := range n.shards {
 		s.close()

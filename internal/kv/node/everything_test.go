@@ -12,7 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// Keys a to d lie in four partitions.
+// Keys a to d belong to four partitions.
 func TestATransactionMayConcernAllKeys(t *testing.T) {
 	t.Parallel()
 	seats := startSpreading(t, 3, 8, 3)
@@ -28,7 +28,7 @@ func TestATransactionMayConcernAllKeys(t *testing.T) {
 		{[]string{"ringkv.swapdb 0 1"}, "*1 +OK"},
 		{[]string{"GET k", "GET " + inDatabase(1, "d"), "DBSIZE"}, "*3 $1 v $1 4 :1"},
 		{[]string{"ringkv.swapdb 0 1", "DBSIZE"}, "-ERR SWAPDB must be the only command in its transaction"},
-		// What the keys hold is brought together.
+		// From here on, the transactions copy values between partitions.
 		{[]string{"FLUSHALL"}, "*1 +OK"},
 		{[]string{"SET a 1", "SET b 2", "RENAME a c", "DBSIZE", "ringkv.flushdb", "DBSIZE", "SET d 4", "RANDOMKEY"}, "*8 +OK +OK +OK :2 +OK :0 +OK $1 d"},
 		{[]string{"MGET a b c d"}, "*1 *4 $-1 $-1 $-1 $1 4"},
@@ -38,7 +38,7 @@ func TestATransactionMayConcernAllKeys(t *testing.T) {
 	} {
 		require.Contains(t, lines(seats[i%3].exec(nil, test.lines...)), test.reply, "%q", test.lines)
 	}
-	// A script in a transaction reaches keys that it does not name, whatever comes before and after it.
+	// A script in a transaction can access undeclared keys, regardless of the other commands.
 	script := func(text string) [][]byte {
 		return [][]byte{[]byte("ringkv.run"), []byte("eval"), nil, nil, nil, []byte(text), []byte("1"), []byte("a"), []byte("b")}
 	}
@@ -60,7 +60,7 @@ func TestATransactionMayConcernAllKeys(t *testing.T) {
 	require.Eventually(t, func() bool { return locks(seats) == 0 }, patience, retryAfter)
 }
 
-// Some replace all there is, others look, and write a key of their own.
+// Some clients replace all keys, while others read them and write an unrelated key.
 func TestNobodySeesHalfOfWhatReplacesAllKeys(t *testing.T) {
 	t.Parallel()
 	seats := startSpreading(t, 3, 8, 3)

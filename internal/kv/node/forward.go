@@ -18,15 +18,15 @@ import (
 type remoteOrigin struct {
 	from  cluster.NodeID
 	id    uint64
-	first bool // no earlier write of the partition was under way there
-	// account pays for the reply; nil: it is not charged.
+	first bool // the sender had no earlier write to the partition in flight
+	// account is charged for the reply; it may be nil.
 	account *command.Account
 }
 
-// remoteCall is all that a forwarded call needs here, in one allocation.
+// remoteCall holds the leader's state for a forwarded call in one allocation.
 type remoteCall struct {
 	request replica.Request
-	call    command.Call // nobody waits for it: it ends in answerRemote
+	call    command.Call // has no waiter: it ends in replyToRemote
 	origin  remoteOrigin
 	sent    replica.Sent
 	record  command.Record
@@ -34,7 +34,7 @@ type remoteCall struct {
 	reply   [24]byte
 }
 
-// forwarded is a call that another node works on.
+// forwarded is a call in flight to another node.
 type forwarded struct {
 	request *replica.Request
 	to      cluster.NodeID
@@ -78,11 +78,10 @@ func (n *Node) forward(leads *cluster.Leadership, c *replica.Request) {
 		n.settle(c, replica.Done)
 		return
 	}
-	n.settle(c, replica.NotExecuted) // it did not leave
+	n.settle(c, replica.NotExecuted) // it was never sent
 }
 
-// Forward implements transport.Handler: another node asks this one, which it
-// takes for the leader.
+// Forward implements transport.Handler. It executes a request from a node that believes this one to be the leader.
 func (n *Node) Forward(from cluster.NodeID, req *transport.ForwardRequest) {
 	origin := remoteOrigin{from: from, id: req.ID, first: req.First}
 	v := n.view.Load()
@@ -112,15 +111,15 @@ func (n *Node) Forward(from cluster.NodeID, req *transport.ForwardRequest) {
 		}
 	}
 	if c.IsWrite() && (v.routing.leader(c.Partition) != n.id || !n.isAddressed(from, req, a)) {
-		// A replica that led a moment ago would keep it. It has to wait where somebody
-		// hears when its client leaves.
+		// A replica that has just lost leadership would queue the write. It must wait on the sender instead, which
+		// notices if the client disconnects.
 		n.settle(c, replica.NotExecuted)
 		return
 	}
 	n.execute(c)
 }
 
-// answerRemote tells the node that asked what became of its call.
+// replyToRemote sends the outcome of a forwarded call back to its sender.
 func (n *Node) answerRemote(o remoteOrigin, c *replica.Request, outcome replica.Outcome) {
 	reply := &transport.ForwardReply{ID: o.id}
 	switch outcome {
@@ -152,7 +151,7 @@ func (n *Node) ForwardReply(from cluster.NodeID, reply *transport.ForwardReply) 
 	if !ok {
 		if !n.stalls.receive(reply) && !n.admission.receive(string(from), reply) &&
 			!n.heardOfMessages(from, reply) && !n.heardOfUsers(from, reply) && !n.heardOfWait(reply) {
-			n.forwards.heed(reply) // or it has been given up on
+			n.forwards.heed(reply) // a size announcement, or a reply to an abandoned call
 		}
 		return
 	}
@@ -170,7 +169,7 @@ func (n *Node) ForwardReply(from cluster.NodeID, reply *transport.ForwardReply) 
 		}
 		n.settle(f.request, replica.Done)
 	case transport.ForwardDeferred:
-		size, _ := strconv.ParseInt(string(reply.Reply), 10, 64) // 0 if it is malformed: the call is repeated all the same
+		size, _ := strconv.ParseInt(string(reply.Reply), 10, 64) // 0 if malformed; the call is retried anyway
 		f.request.Call.Defer(f.request.Partition, size)
 		n.settle(f.request, replica.Done)
 	case transport.ForwardUnknown:
@@ -180,8 +179,8 @@ func (n *Node) ForwardReply(from cluster.NodeID, reply *transport.ForwardReply) 
 	}
 }
 
-// forwardLost settles a forward whose answer will not come. A read can be asked again, and a write
-// that the log names.
+// forwardLost handles a forwarded call whose reply will never arrive. Reads can be retried, and so can writes with a
+// request ID. Other writes have an unknown outcome.
 func (n *Node) forwardLost(f forwarded) {
 	switch c := f.request; {
 	case !c.IsWrite():

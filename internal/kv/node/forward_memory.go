@@ -8,8 +8,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/transport"
 )
 
-// A forwarded read carries the longest reply that its sender has memory for. If the reply is longer, or the leader has no
-// memory for it, the leader answers with its size alone, and the sender asks again when it has reserved that much.
+// A forwarded read carries the maximum reply size that its sender has memory for. If the reply is larger, or the leader
+// has no memory for it, the leader returns only the size, and the sender retries after reserving that much.
 
 const (
 	// queuedReplyBytes is how much memory the replies to other nodes may hold before long ones are deferred. It keeps the
@@ -19,8 +19,8 @@ const (
 	shortReplyBytes = 16 << 10
 )
 
-// chargeForwarded has the reply to a forwarded call charged to the budget. Reads that nodes make for their own purposes
-// have no limit and are not charged: they bound their replies themselves.
+// chargeForwarded charges the reply to a forwarded call to the budget. Internal reads have no limit and are not
+// charged, because they bound their own replies.
 func chargeForwarded(b *budget.Budget, a *remoteCall, replyLimit uint32) {
 	if replyLimit == 0 && !a.call.Spec.IsWrite() {
 		return
@@ -34,7 +34,7 @@ func chargeForwarded(b *budget.Budget, a *remoteCall, replyLimit uint32) {
 	a.call.Allowance().WillCopy()
 }
 
-// deferForwarded makes the reply say so if the call was deferred.
+// deferForwarded turns reply into a ForwardDeferred reply if the call was deferred.
 func deferForwarded(b *budget.Budget, c *command.Call, reply *transport.ForwardReply) {
 	size, need, deferred := c.Deferred()
 	switch {
@@ -42,7 +42,7 @@ func deferForwarded(b *budget.Budget, c *command.Call, reply *transport.ForwardR
 	case size > command.MaxReplyBytes, need <= b.Capacity():
 		reply.Status, reply.Reply = transport.ForwardDeferred, strconv.AppendInt(nil, size, 10)
 	default:
-		b.CountRefusal() // it can never fit, which the call's reply says
+		b.CountRefusal() // it can never fit; the call's reply is already an error
 	}
 }
 
@@ -68,5 +68,5 @@ func (n *Node) sendCharged(o remoteOrigin, reply *transport.ForwardReply) {
 // Budget returns the memory budget for the node's clients.
 func (n *Node) Budget() *budget.Budget { return n.budget }
 
-// Room returns by how many bytes the data of the fullest node may still grow.
+// Room returns the number of bytes by which the data on the fullest node may still grow.
 func (n *Node) Room() int64 { return n.admission.ledger.LeastRoom() }

@@ -11,7 +11,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// charged executes a call for a client with a budget of 16 MiB that may hold window bytes; with 0 the call is not repeatable.
+// doCharged executes a call for a client with a 16 MiB budget and the given reply window. With a window of 0, the call
+// cannot be retried.
 func (s *seat) charged(window int64, args ...string) (call *command.Call, reply string) {
 	account := &command.Account{Window: window}
 	if window < budget.Unlimited {

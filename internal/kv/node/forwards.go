@@ -9,14 +9,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/transport"
 )
 
-// forwards keeps the calls that other nodes work on, by request ID.
+// forwardTable tracks the calls in flight to other nodes, by request ID.
 type forwards struct {
 	mu   sync.Mutex
 	next uint64
 	open map[uint64]forwarded
 }
 
-// number returns an ID for a request, which no other has in the cluster.
+// nextID returns a request ID that is unique in the cluster.
 func (f *forwards) number() uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -24,7 +24,7 @@ func (f *forwards) number() uint64 {
 	return f.next
 }
 
-// put keeps a call under the ID of its request.
+// put registers a call under its request ID.
 func (f *forwards) put(id uint64, x forwarded) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -58,7 +58,7 @@ func (f *forwards) takeAll(match func(forwarded) bool) []forwarded {
 	return out
 }
 
-// extend gives all calls more time.
+// extend extends the deadlines of all calls.
 func (f *forwards) extend(by time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -67,14 +67,13 @@ func (f *forwards) extend(by time.Duration) {
 	}
 }
 
-// lostTo removes the calls that a node works on.
+// takeByNode removes and returns the calls in flight to a node.
 func (f *forwards) lostTo(node cluster.NodeID) []forwarded {
 	return f.takeAll(func(x forwarded) bool { return x.to == node })
 }
 
-// endForwards takes calls back whose deadline has passed, and those which another node than theirs
-// can answer by now: it may take longer than their deadline until the connection to one that is gone
-// counts as broken.
+// expireForwards gives up on forwarded calls whose deadline has passed, and on retryable ones whose partition has a new
+// leader. Detecting a broken connection to a failed node can take longer than the deadline.
 func (n *Node) endForwards(now int64) {
 	v := n.view.Load()
 	for _, f := range n.forwards.takeAll(func(f forwarded) bool {
@@ -91,7 +90,7 @@ func (n *Node) endForwards(now int64) {
 	}
 }
 
-// extendForwards gives all calls that other nodes work on more time.
+// extendForwards extends the deadlines of all forwarded calls.
 func (n *Node) extendForwards(by time.Duration) {
 	n.forwards.extend(by)
 	n.away.extend(by)

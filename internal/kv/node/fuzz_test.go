@@ -15,8 +15,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// FuzzClusterMap hands any map to an empty node: it is taken or refused, at once, and
-// the node starts again after it. SELF stands for the node's ID.
+// FuzzClusterMap publishes an arbitrary map to an empty node, which must promptly accept or reject it and be able to
+// restart afterwards. SELF is replaced by the node's ID.
 func FuzzClusterMap(f *testing.F) {
 	for _, m := range []string{
 		`{"clusterID":"c","epoch":1,"revision":1,"partitions":2,"virtualNodes":8,"replicationFactor":1,"members":[{"id":"SELF","name":"n","state":"Active"}],

@@ -23,7 +23,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// goldenReplies is the file in a golden volume's archive with what a client saw.
+// goldenReplies is the file in a golden volume's archive that holds the expected replies.
 const goldenReplies = "replies.json"
 
 // smallLog keeps the archive small.
@@ -35,8 +35,7 @@ type exchange struct {
 	Reply   []byte
 }
 
-// goldenWrites are commands of every kind that changes something. They are in the
-// log of the golden volume, in the way this version encodes them.
+// goldenWrites covers every kind of write. The golden volume's log holds them in this version's encoding.
 var goldenWrites = [][]string{
 	{"SET", "{a}plain", "value"}, {"SET", "{a}until", "v", "PXAT", "4102444800000"}, {"SETNX", "{a}plain", "no"},
 	{"MSET", "{a}1", "one", "{b}2", "two", "{c}3", "three"}, {"GETSET", "{a}1", "uno"}, {"APPEND", "{a}1", "!"},
@@ -47,7 +46,7 @@ var goldenWrites = [][]string{
 	{"PEXPIREAT", "{a}renamed", "4102444800001"}, {"GETEX", "{a}until", "PERSIST"}, {"MSETNX", "{b}x", "1", "{b}y", "2"},
 }
 
-// goldenTyped are commands about the types that there are since generation 6.
+// goldenTyped covers the types added in generation 6.
 var goldenTyped = [][]string{
 	{"HSET", "{h}small", "a", "1", "b", "2"}, {"HINCRBY", "{h}small", "a", "4"}, {"HEXPIREAT", "{h}small", "4102444800", "FIELDS", "1", "b"},
 	{"HDEL", "{h}small", "c"}, many("HSET", "{h}large", 2), {"HSET", "{h}large", "2", "two"}, {"HPEXPIREAT", "{h}large", "4102444800000", "FIELDS", "1", "4"},
@@ -58,16 +57,17 @@ var goldenTyped = [][]string{
 	{"RENAME", "{s}difference", "{s}renamed"}, {"COPY", "{z}large", "{z}copy", "REPLACE"}, {"PEXPIREAT", "{z}copy", "4102444800002"},
 }
 
-// goldenScript counts, as a client's EVAL comes to a partition.
+// goldenScript increments a counter. It is sent in the internal form of EVAL.
 const (
 	goldenScript = "return redis.call('INCRBY', KEYS[1], ARGV[1])"
 	goldenDigest = "8cd00688c05c46bde4a2e60658ef20a2e5c0b248"
 )
 
-// inDatabase1 stands for the mark of such a key, which is no text, as the names in the archive are.
+// inDatabase1 is a placeholder for the binary prefix of keys in database 1, because the archive stores commands as
+// text.
 const inDatabase1 = "in database 1: "
 
-// doGolden executes a command of the archive.
+// doGolden executes a command from the archive.
 func (s *seat) doGolden(args []string) string {
 	if name, isMarked := strings.CutPrefix(args[min(1, len(args)-1)], inDatabase1); isMarked {
 		args = slices.Clone(args)
@@ -76,7 +76,7 @@ func (s *seat) doGolden(args []string) string {
 	return s.do(args...)
 }
 
-// goldenLater are commands that there are since generation 7.
+// goldenLater covers the commands added in generation 7.
 var goldenLater = [][]string{
 	{"XADD", "{x}stream", "*", "field", "value"}, {"XGROUP", "CREATE", "{x}stream", "group", "0"},
 	{"XREADGROUP", "GROUP", "group", "consumer", "STREAMS", "{x}stream", ">"},
@@ -101,7 +101,8 @@ var goldenFormat5 = [][]string{
 
 var goldenFormat5Reads = [][]string{{"MGET", "{x}legacy", "{x}standard"}}
 
-// many is a command with so many arguments for each of 600 elements, which need trees.
+// largeCommand returns a command that adds 600 elements, enough to need a tree, with the given number of arguments
+// each.
 func many(name, key string, arguments int) []string {
 	c := []string{name, key}
 	for i := range 600 * arguments {
@@ -117,15 +118,15 @@ var goldenTypedReads = [][]string{
 	{"PEXPIRETIME", "{z}copy"}, {"ZRANK", "{z}large", "2100"}, {"SISMEMBER", "{s}large", "7"}, {"TYPE", "{h}large"},
 }
 
-// goldenReads show what became of them.
+// goldenReads reads back the results of goldenWrites.
 var goldenReads = [][]string{
 	{"DBSIZE"}, {"MGET", "{a}plain", "{a}until", "{a}1", "{b}2", "{c}3", "{c}n", "{c}f", "{d}bits", "{d}field", "{d}not", "{d}gone",
 		"{d}taken", "{a}copy", "{a}renamed", "{b}x", "{b}y", "{e}transaction", "{e}api", "{e}once"},
 	{"PEXPIRETIME", "{a}until"}, {"PEXPIRETIME", "{a}renamed"},
 }
 
-// goldenVolume returns the volume of a node that has all partitions of its cluster: four, one of which was split, each with
-// a snapshot and entries behind it.
+// goldenVolume returns the volume of a single-node cluster with four partitions, one of which has been split. Each has
+// a snapshot followed by log entries.
 func goldenVolume(t *testing.T) []byte {
 	s := seatOn(t, filepath.Join(t.TempDir(), "n1"))
 	s.log = smallLog
@@ -179,7 +180,7 @@ func TestVolumesOfAllVersionsAreServed(t *testing.T) {
 		var seen []exchange
 		require.NoError(t, json.Unmarshal(b, &seen))
 		require.NotEmpty(t, seen)
-		for range 2 { // the second time it is this version's own
+		for range 2 { // the second pass opens what this version wrote
 			s.start()
 			waitReady(t, s)
 			_, err := os.Stat(filepath.Join(s.dir, usersFile))
@@ -204,8 +205,8 @@ func TestVolumesOfAllVersionsAreServed(t *testing.T) {
 	})
 }
 
-// TestAVolumeOfALaterVersionIsLeftAlone: what a later version wrote is whole, so its
-// replicas are not refused, which would have them replaced; the node does not start.
+// Data from a newer version is intact. Quarantining its replicas would get them replaced, so the node must refuse to
+// start instead.
 func TestAVolumeOfALaterVersionIsLeftAlone(t *testing.T) {
 	s := seatOn(t, filepath.Join(t.TempDir(), "n1"))
 	s.log = smallLog

@@ -38,8 +38,7 @@ func (n *Node) Leading(_ cluster.NodeID, news []cluster.Leadership) {
 	}
 }
 
-// Connected implements transport.Handler: a peer that can be reached again is told
-// what this node leads.
+// Connected implements transport.Handler. It tells the reconnected peer which partitions this node leads.
 func (n *Node) Connected(to cluster.NodeID) {
 	var news []cluster.Leadership
 	for _, r := range n.allReplicas() {

@@ -15,42 +15,43 @@ import (
 )
 
 const (
-	// countedCalls of each countedTime are all counted, and of the others one of sampledCalls, which costs the rest nothing.
+	// The first exactCallsPerPeriod calls in each exactPeriod are all counted. After that, one in sampleRate is, and
+	// the others cost almost nothing.
 	countedCalls = 50
 	countedTime  = int64(100 * time.Millisecond)
 	sampledCalls = 64
-	// heatWindow is how long is counted before what was counted longest ago is forgotten.
+	// statsWindow is the length of a counting window. The current and the previous window are kept.
 	heatWindow = int64(10 * time.Second)
-	// mostCounted bounds the keys that are counted at a time, mostOfOne those of one call, and mostHot those that are told.
+	// Limits on the keys that are tracked per window, counted per call, and reported.
 	mostCounted, mostOfOne, mostHot = 10_000, 100, 100
 )
 
-// heat counts which keys clients use. A hot key is soon among the samples.
+// keyStats counts key accesses by clients. It samples under load, which still finds hot keys quickly.
 type heat struct {
-	every     uint32       // of so many calls one is counted while there are many
-	manyUntil atomic.Int64 // until then there are; monotonic
+	every     uint32       // one in this many calls is counted while sampling
+	manyUntil atomic.Int64 // monotonic time at which sampling ends
 
 	mu sync.Mutex
-	// uses are by the names under which keys are stored; those before belong to the window before. Guarded by mu.
+	// Counts for the current and the previous window, by stored key name. Guarded by mu.
 	uses, usesBefore map[string]uses
-	began, lasted    int64 // monotonic, the beginning of this window; and how long the one before was
-	// counted is how many calls were counted since countedSince. Guarded by mu.
+	began, lasted    int64 // monotonic nanoseconds
+	// counted is the number of calls counted since countedSince. Guarded by mu.
 	counted      int
 	countedSince int64
 	slots        cluster.SlotHeat // guarded by mu
 	load         load             // guarded by mu
 }
 
-// uses is how often a key was read and written: by calls that were counted when all were, and by samples of many.
+// keyCounts holds the exact and the sampled numbers of reads and writes of a key.
 type uses struct{ counted, sampled [2]int }
 
 const reads, writes = 0, 1
 
-// times returns about how often it was read and written; false if that may have been once.
+// estimate returns the estimated numbers of reads and writes, and whether the key was seen more than once.
 func (u *uses) times(every int) (times [2]int, often bool) {
 	samples := u.sampled[reads] + u.sampled[writes]
 	if samples == 1 {
-		every = 1 // it may be of a key that is hardly used
+		every = 1 // a single sample may come from a rarely used key
 	}
 	for kind := range times {
 		times[kind] = u.counted[kind] + every*u.sampled[kind]
@@ -58,9 +59,9 @@ func (u *uses) times(every int) (times [2]int, often bool) {
 	return times, u.counted[reads]+u.counted[writes]+samples > 1
 }
 
-// see counts the keys of a call that a client sent, if it is its turn.
+// record counts the keys of a client's call, unless sampling skips it.
 func (h *heat) see(c *command.Call, now int64) {
-	stands := 1 // for so many calls
+	stands := 1 // number of calls that this one represents
 	if now < h.manyUntil.Load() {
 		if rand.Uint32N(h.every) != 0 {
 			return
@@ -101,20 +102,20 @@ func (h *heat) see(c *command.Call, now int64) {
 	})
 }
 
-// turn begins a new window if it is time.
+// rotate starts a new window if the current one has ended.
 func (h *heat) turn(now int64) {
 	age := now - h.began
 	if h.uses != nil && age < heatWindow {
 		return
 	}
 	h.usesBefore, h.lasted = h.uses, age
-	if h.uses == nil || age >= 2*heatWindow { // nobody came for long
+	if h.uses == nil || age >= 2*heatWindow { // idle for a whole window
 		h.usesBefore, h.lasted = nil, 0
 	}
 	h.uses, h.began = map[string]uses{}, now
 }
 
-// hottest returns the keys that were used most in this window and the one before.
+// hottest returns the most used keys of the current and the previous window.
 func (h *heat) hottest(now int64) []cluster.HotKey {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -152,7 +153,7 @@ func (n *Node) HotKeys(context.Context) ([]cluster.HotKey, error) {
 	return n.heat.hottest(n.clock.Monotonic()), nil
 }
 
-// SlotHeat returns where the keys lie that clients of this node used since it was started.
+// SlotHeat returns the accesses by this node's clients per slot range, since the node started.
 func (n *Node) SlotHeat() cluster.SlotHeat {
 	n.heat.mu.Lock()
 	defer n.heat.mu.Unlock()

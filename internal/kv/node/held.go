@@ -9,18 +9,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
-// held keeps requests for changes, and for entries of streams, that have nothing to tell yet, by partition, at the
-// node that leads it. A change that one is about, another leader or the end of its wait
-// brings it back on its way, as if it had just come.
+// longPolls holds requests for changes or stream entries that have nothing to return yet. They are parked, by
+// partition, on the leader, and executed again after a relevant change, a leader change or their timeout.
 type held struct {
-	count atomic.Int64 // of calls: with none, a change costs a look at it
+	count atomic.Int64 // parked calls; lets writes skip the lock when there are none
 
 	mu         sync.Mutex
-	partitions map[uint32]*heldCalls // without those that hold none
+	partitions map[uint32]*heldCalls // only partitions with parked calls
 }
 
-// hold keeps a call whose answer tells nothing, if it has time left. It returns whether
-// it did.
+// parkLongPoll parks a call whose result is empty and whose wait has not expired. It reports whether it did.
 func (n *Node) hold(c *replica.Request) bool {
 	if c.Call.Spec.Held == nil {
 		return false
@@ -47,7 +45,7 @@ func (n *Node) hold(c *replica.Request) bool {
 	h.add(c, seen)
 	n.held.count.Add(1)
 	n.held.mu.Unlock()
-	// What was applied between the answer and now did not wake it.
+	// Changes applied since the call was executed did not wake it, so check for them.
 	st := r.Store()
 	st.RLock()
 	missed := st.Revision() != seen
@@ -61,7 +59,7 @@ func (n *Node) hold(c *replica.Request) bool {
 	return true
 }
 
-// changed brings back the held calls that the newest changes of a replica concern.
+// wakeAffectedPolls reruns the parked calls that are affected by a replica's latest changes.
 func (n *Node) changed(r *replica.Replica) {
 	if n.held.count.Load() == 0 {
 		return
@@ -74,7 +72,7 @@ func (n *Node) changed(r *replica.Replica) {
 	})
 }
 
-// resume brings all held calls of a partition back on their way.
+// wakeAllPolls reruns all parked calls of a partition.
 func (n *Node) resume(partition uint32) {
 	if n.held.count.Load() == 0 {
 		return
@@ -84,7 +82,7 @@ func (n *Node) resume(partition uint32) {
 	})
 }
 
-// wake brings back the calls of a partition that take removes.
+// wakePolls reruns the parked calls of a partition that take removes.
 func (n *Node) wake(partition uint32, take func(*heldCalls) []*replica.Request) {
 	n.held.mu.Lock()
 	var calls []*replica.Request
@@ -97,7 +95,7 @@ func (n *Node) wake(partition uint32, take func(*heldCalls) []*replica.Request) 
 	}
 }
 
-// remove removes calls of a partition. The caller holds mu.
+// remove removes and returns the calls that take selects. d.mu must be held.
 func (d *held) remove(partition uint32, h *heldCalls, take func(*heldCalls) []*replica.Request) []*replica.Request {
 	calls := take(h)
 	if len(h.calls) == 0 {
@@ -107,7 +105,7 @@ func (d *held) remove(partition uint32, h *heldCalls, take func(*heldCalls) []*r
 	return calls
 }
 
-// resumeOverdue brings back calls whose wait is over.
+// wakeExpiredPolls reruns the parked calls whose wait has expired.
 func (n *Node) resumeOverdue() {
 	if n.held.count.Load() == 0 {
 		return
@@ -129,7 +127,7 @@ func (n *Node) resumeOverdue() {
 	}
 }
 
-// takeHeld removes and returns all held calls, by rising partition, when the node stops.
+// takeLongPolls removes and returns all parked calls, sorted by partition. It is used on shutdown.
 func (n *Node) takeHeld() (all []*replica.Request) {
 	n.held.mu.Lock()
 	defer n.held.mu.Unlock()

@@ -10,16 +10,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// heldCalls are the held calls of one partition. A change costs a look-up for the calls
-// that are about a key, and a comparison for each prefix that some are about.
+// pollSet holds the parked long polls of one partition. A change costs one lookup for the calls that watch keys, and
+// one comparison per watched prefix.
 type heldCalls struct {
-	// looked is a revision: of the changes up to there that are not in the answer of a
-	// call, none concerned it.
+	// checked is the revision up to which changes have been checked: each was either included in a call's result or
+	// irrelevant to it.
 	looked uint64
-	calls  map[*replica.Request]uint64 // with their numbers, in the order in which they came
+	calls  map[*replica.Request]uint64 // values are arrival sequence numbers
 	next   uint64
-	soon   int64 // no call's time is over before, on the monotonic clock
-	// keys and prefixes have the calls that are about them.
+	soon   int64 // monotonic; no call expires earlier
+	// keys and prefixes index the calls by what they watch.
 	keys, prefixes map[string]requests
 }
 
@@ -32,7 +32,7 @@ func newHeldCalls() *heldCalls {
 	}
 }
 
-// interests returns the map that a call is in, and under what.
+// interests returns the index that a call belongs in, and its keys in that index.
 func (h *heldCalls) interests(c *replica.Request) (in map[string]requests, filters [][]byte) {
 	filters, areKeys := c.Call.Spec.Held.Interest(c.Call)
 	if areKeys {
@@ -41,7 +41,7 @@ func (h *heldCalls) interests(c *replica.Request) (in map[string]requests, filte
 	return h.prefixes, filters
 }
 
-// add takes a call whose answer told up to a revision.
+// add parks a call whose result covered the changes up to revision.
 func (h *heldCalls) add(c *replica.Request, revision uint64) {
 	h.looked, h.soon = min(h.looked, revision), min(h.soon, c.Hold)
 	h.next++
@@ -55,7 +55,7 @@ func (h *heldCalls) add(c *replica.Request, revision uint64) {
 	}
 }
 
-// take removes and returns the calls that fn chooses.
+// take removes and returns the calls for which fn returns true.
 func (h *heldCalls) take(fn func(*replica.Request) bool) (taken []*replica.Request) {
 	h.soon = math.MaxInt64
 	chosen := requests{}
@@ -69,8 +69,8 @@ func (h *heldCalls) take(fn func(*replica.Request) bool) (taken []*replica.Reque
 	return h.remove(chosen)
 }
 
-// remove removes calls and returns them in the order in which they came. They go on after what has been
-// looked at, so that it does not matter how long the store keeps that.
+// remove removes the calls and returns them in arrival order. Each is advanced past the checked revision, so it does
+// not depend on the store still retaining that history.
 func (h *heldCalls) remove(chosen requests) []*replica.Request {
 	calls := slices.SortedFunc(maps.Keys(chosen), func(a, b *replica.Request) int { return cmp.Compare(h.calls[a], h.calls[b]) })
 	for _, c := range calls {
@@ -86,8 +86,8 @@ func (h *heldCalls) remove(chosen requests) []*replica.Request {
 	return calls
 }
 
-// takeConcerned is take for the calls that a change of the store since the last look
-// concerns. It needs the store's lock for reading.
+// takeAffected removes and returns the calls affected by changes since the last check. The store's read lock must be
+// held.
 func (h *heldCalls) takeConcerned(st *store.Store) (taken []*replica.Request) {
 	concerned, all := requests{}, false
 	kept := st.Changes(h.looked, func(ch store.Change) bool {

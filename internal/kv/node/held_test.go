@@ -16,14 +16,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// watching returns a held request for the changes of a key, or of all keys with a prefix,
-// after a revision.
+// newWatchRequest returns a long poll for the changes to a key or prefix after a revision.
 func watching(key, prefix []byte, after uint64) *replica.Request {
 	spec, args := operations.ChangesArgs(&operations.ChangesRequest{After: after, Wait: time.Minute, Key: key, Prefix: prefix, Bytes: 1 << 20})
 	return &replica.Request{Call: command.NewCall(spec, args, 2)}
 }
 
-// goesOnAfter returns the revision after which a request goes on.
+// resumeRevision returns the revision after which a request resumes.
 func goesOnAfter(t require.TestingT, c *replica.Request) uint64 {
 	after, err := strconv.ParseUint(string(c.Call.Args[2]), 10, 64)
 	require.NoError(t, err)
@@ -55,9 +54,8 @@ func TestAChangeWakesOnlyTheWatchesThatItConcerns(t *testing.T) {
 	require.Empty(t, h.prefixes)
 }
 
-// TestAHeldWatchMissesNothing: whatever happens in whatever order, a call that goes on
-// held is concerned by nothing, and one that is woken goes on before the first change that
-// concerns it. Some come with an answer that is no longer the newest.
+// TestLongPollMissesNoChange checks, for any sequence of operations, that a call stays parked only if no change affects
+// it, and that a woken call resumes before the first change that does. Some calls are parked with a stale revision.
 func TestAHeldWatchMissesNothing(t *testing.T) {
 	type change struct {
 		key   string
@@ -72,8 +70,8 @@ func TestAHeldWatchMissesNothing(t *testing.T) {
 		st := store.New(1)
 		st.KeepHistory(rapid.SampledFrom([]int{1 << 12, 1 << 20}).Draw(t, "history"))
 		h, held := newHeldCalls(), map[*replica.Request]waiting{}
-		var changes []change // by revision, from 1 on
-		// firstFor returns the first change after a revision that concerns a call.
+		var changes []change // indexed by revision - 1
+		// firstFor returns the first change after a revision that affects a call, or 0.
 		firstFor := func(w waiting, after uint64) uint64 {
 			for revision := after + 1; revision <= uint64(len(changes)); revision++ {
 				c := changes[revision-1]
@@ -133,8 +131,7 @@ func TestAHeldWatchMissesNothing(t *testing.T) {
 	})
 }
 
-// TestAWatchIsNotHeldBehindWhatCameBeforeIt: something happens between its answer and the
-// moment from which it is held.
+// A change is applied after the poll has been executed but before it is parked.
 func TestAWatchIsNotHeldBehindWhatCameBeforeIt(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 1, 1)[0]
@@ -147,12 +144,12 @@ func TestAWatchIsNotHeldBehindWhatCameBeforeIt(t *testing.T) {
 	select {
 	case <-c.Call.Done():
 		require.Contains(t, string(c.Call.Wait()), "$1\r\n2\r\n")
-	case <-time.After(30 * time.Second): // it would be held for a minute
+	case <-time.After(30 * time.Second): // a missed wake-up would take a minute
 		t.Fatal("it sleeps")
 	}
 }
 
-// TestAWatchIsHeldByTheLeaderOnly: elsewhere nobody would wake it.
+// Nothing would wake a poll that was parked on a follower.
 func TestAWatchIsHeldByTheLeaderOnly(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 3, 1, 3)
@@ -170,7 +167,7 @@ func TestAWatchIsHeldByTheLeaderOnly(t *testing.T) {
 	select {
 	case <-c.Call.Done():
 		require.Contains(t, string(c.Call.Wait()), "$1\r\nv\r\n")
-	case <-time.After(30 * time.Second): // it would be held for a minute
+	case <-time.After(30 * time.Second): // a missed wake-up would take a minute
 		t.Fatal("it sleeps")
 	}
 }

@@ -6,17 +6,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// leaderHistory is what clients still need to know of a partition's past.
+// leaderHistory is the part of a partition's leadership history that cluster clients need.
 type leaderHistory struct {
-	// last is the leader that was known last, also while there is none: clients
-	// are never shown a partition without an owner. nil before the first.
+	// last is the last known leader, or nil if there has been none. It is kept during elections, so that clients never
+	// see a partition without an owner.
 	last atomic.Pointer[cluster.Leadership]
-	// lostAt is when this node ceased to lead, in monotonic nanoseconds; 0 if it
-	// does or never did.
+	// lostAt is the monotonic time at which this node stopped leading, or 0 if it leads or never did.
 	lostAt atomic.Int64
 }
 
-// note keeps what is told to clients. The caller holds mu.
+// recordHistory updates a partition's leaderHistory. t.mu must be held.
 func (t *routing) note(news *cluster.Leadership) {
 	h := &t.at(news.Partition).history
 	last := h.last.Load()
@@ -35,14 +34,12 @@ func (t *routing) note(news *cluster.Leadership) {
 	}
 }
 
-// mayHaveLed notes that this node may have led a partition until now: before it was
-// started again.
+// mayHaveLed records that this node may have led a partition until now, that is, before it restarted.
 func (t *routing) mayHaveLed(partition uint32) {
 	t.at(partition).history.lostAt.Store(max(1, t.monotonic()))
 }
 
-// ledSince returns, by rising number, the partitions that this node leads or has led
-// after a moment (monotonic nanoseconds).
+// ledSince returns, in ascending order, the partitions that this node leads or has led since a monotonic time.
 func (t *routing) ledSince(since int64) []uint32 {
 	var out []uint32
 	for p := range t.count() {

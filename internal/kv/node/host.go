@@ -30,8 +30,7 @@ func (s *shard) SendSnapshot(to cluster.NodeID, h replica.SnapshotHeader, body i
 			}, body)
 		}
 		if errors.Is(err, transport.ErrBusy) {
-			// Others are being sent: the next try makes a copy of the state anew,
-			// so it had better wait for a place.
+			// Other snapshots are being sent. Back off, because each attempt takes a new snapshot of the store.
 			select {
 			case <-time.After(busyPause + rand.N(busyPause)):
 			case <-ctx.Done():
@@ -41,7 +40,7 @@ func (s *shard) SendSnapshot(to cluster.NodeID, h replica.SnapshotHeader, body i
 	})
 }
 
-// context returns a context that ends when the node stops.
+// context returns a context that is canceled when the node stops.
 func (n *Node) context() (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
@@ -54,7 +53,7 @@ func (n *Node) context() (context.Context, context.CancelFunc) {
 	return ctx, cancel
 }
 
-// busyPause is about how long a snapshot waits for a place.
+// busyPause is the minimum backoff when all snapshot send slots are taken.
 const busyPause = 300 * time.Millisecond
 
 // Write implements replica.Host.
@@ -91,8 +90,8 @@ func (s *shard) Lost(id cluster.NodeID) bool {
 	return m != nil && m.State == cluster.MemberLost
 }
 
-// leadershipChanged passes on what a local replica knows of its leader: to the
-// node's own routing, and to everybody if the leader is here.
+// leadershipChanged updates the routing table with a local replica's view of its leader. If the replica is the leader,
+// it also announces that to all peers.
 func (n *Node) leadershipChanged(r *replica.Replica) {
 	v := n.view.Load()
 	if v == nil {

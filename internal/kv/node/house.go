@@ -12,8 +12,8 @@ const (
 	gossipInterval = 5 * time.Second
 )
 
-// keepHouse does what has no other occasion: calls whose deadline has passed,
-// memory, log space, and repeating to peers who leads, should news have got lost.
+// housekeepingLoop runs the periodic tasks: expiring calls, managing memory and log space, and repeating leadership
+// announcements in case one was lost.
 func (n *Node) keepHouse() {
 	ticker := time.NewTicker(houseInterval)
 	defer ticker.Stop()
@@ -28,7 +28,7 @@ func (n *Node) keepHouse() {
 	}
 }
 
-// callHouse has the house looked after at once.
+// signalHousekeeping triggers a housekeeping pass without waiting for the next tick.
 func (n *Node) callHouse() {
 	select {
 	case n.houseCalls <- struct{}{}:
@@ -72,15 +72,14 @@ func (n *Node) lookAfterHouse() {
 	}
 }
 
-// gossipPause returns nanoseconds that differ between nodes and times.
+// nextGossipDelay returns the jittered delay until the next announcement, in nanoseconds.
 func (n *Node) gossipPause() int64 {
 	return gossipInterval.Nanoseconds() + n.random.Int64N(gossipInterval.Nanoseconds())
 }
 
-// freeLog compacts the partition that holds the oldest log segment back, once the log is as long
-// as the data: a node that wrote its state more often than that would do little else under load,
-// and its start reads no more than twice the data. Little data may have a longer log. It tells whether
-// the log is that long.
+// compactLongLog compacts the partition that pins the oldest log segment once the log is as large as the data, and
+// reports whether it is. Snapshotting more often would dominate the work of a loaded node, and at this rate a restart
+// reads at most twice the data. With little data, the log may grow larger.
 func (n *Node) freeLog() (isLong bool) {
 	v := n.view.Load()
 	if v == nil {
@@ -96,7 +95,8 @@ func (n *Node) freeLog() (isLong bool) {
 	return true
 }
 
-// freeDisk asks for the snapshots that make room on a volume that is filling up, and tells whether it is.
+// compactForDiskSpace requests the snapshots that free space on an almost full volume, and reports whether space is
+// tight.
 func (n *Node) freeDisk(now int64) (tight bool) {
 	tight, partitions := n.volume.check(now, n.compacting.Load())
 	for _, p := range partitions {
@@ -107,7 +107,7 @@ func (n *Node) freeDisk(now int64) (tight bool) {
 	return tight
 }
 
-// endDoubt lets the log forget that its end was cut, when no replica minds any more.
+// clearUnverifiedTail clears the log's record that its tail was truncated, once every replica has verified its entries.
 func (n *Node) endDoubt() {
 	if !n.log.Doubtful() || slices.ContainsFunc(n.allReplicas(), (*replica.Replica).Doubtful) {
 		return
@@ -115,7 +115,7 @@ func (n *Node) endDoubt() {
 	n.log.EndDoubt()
 }
 
-// beat notes that a shard's loop is alive.
+// onShardTick records that the shard loop is alive, and continues leadership transfers while draining.
 func (n *Node) beat(s *shard) {
 	if s == n.shards[0] {
 		n.beats.Store(n.clock.Monotonic())

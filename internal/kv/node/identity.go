@@ -12,7 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 )
 
-// formatVersion is that of the files which a node keeps beside its log.
+// formatVersion is the version of the files that a node stores next to its log.
 const formatVersion = 1
 
 const (
@@ -21,15 +21,14 @@ const (
 	lockFile     = "LOCK"
 )
 
-// identity is what makes a volume a node: written once, on an empty volume.
+// identity ties a volume to a node ID. It is written once, on an empty volume.
 type identity struct {
 	FormatVersion int            `json:"formatVersion"`
 	NodeID        cluster.NodeID `json:"nodeID"`
 }
 
-// loadIdentity returns the identity that the volume holds, or gives it a new one
-// if it is empty. A volume with data but without an identity is refused: starting
-// it under a new one would make its replicas vote as strangers.
+// loadIdentity returns the volume's identity, creating one if the volume is empty. A volume with data but no identity
+// is an error, because its replicas would vote under an ID that their groups do not know.
 func loadIdentity(fs vfs.FS, dir string) (identity, error) {
 	var id identity
 	err := readJSON(fs, path.Join(dir, identityFile), &id)
@@ -62,8 +61,8 @@ func loadIdentity(fs vfs.FS, dir string) (identity, error) {
 	return id, writeJSON(fs, dir, identityFile, id)
 }
 
-// membership is the node-level record in the log: to which cluster this volume
-// belongs. Joined turns true when all replicas of the first map are in the log.
+// membership is the node-level log record that names the volume's cluster. Joined is set once all initial replicas are
+// in the log.
 type membership struct {
 	ClusterID string `json:"clusterID"`
 	Joined    bool   `json:"joined"`
@@ -90,7 +89,7 @@ func readJSON(fs vfs.FS, name string, into any) error {
 	return nil
 }
 
-// writeJSON replaces a file as a whole: after a crash it holds the old or the new.
+// writeJSON replaces a file atomically: after a crash it has either the old or the new contents.
 func writeJSON(fs vfs.FS, dir, name string, v any) error {
 	b, err := json.Marshal(v)
 	if err != nil {

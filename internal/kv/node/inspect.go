@@ -13,8 +13,7 @@ var (
 	_ cluster.StateInspector = (*Node)(nil)
 )
 
-// Key implements cluster.KeyInspector. Whatever copy is here is looked at as it is,
-// without asking anybody whether it is up to date.
+// Key implements cluster.KeyInspector. It reads the local replica, which may be stale.
 func (n *Node) Key(_ context.Context, key []byte) (*cluster.KeyStatus, error) {
 	v := n.view.Load()
 	if v == nil {

@@ -20,7 +20,7 @@ func TestEveryCopyOfAKeyTellsTheVersionOfTheSameWrite(t *testing.T) {
 		require.Equal(t, s.node.ID(), got.Node)
 		return got
 	}
-	// The follower hears of the commit a moment after the leader.
+	// The follower learns of the commit shortly after the leader.
 	require.Eventually(t, func() bool {
 		copies, leaders := 0, 0
 		for _, s := range seats {

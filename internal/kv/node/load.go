@@ -8,14 +8,13 @@ import (
 )
 
 const (
-	// loadWindow is for how long keys are counted at least before anybody is told how much they are used: partitions are not
-	// split for what is over soon.
+	// loadWindow is the minimum period over which load is measured, so that short bursts do not cause splits.
 	loadWindow = int64(5 * time.Minute)
-	// littleLoad is how many keys a second are not worth telling.
+	// minReportedLoad is the rate, in keys per second, below which no load is reported.
 	littleLoad = 1000
 )
 
-// load has what heat had counted when the last two windows began.
+// load holds the access counters as of the start of the last two windows.
 type load struct{ last, before *loadCount }
 
 type loadCount struct {
@@ -31,7 +30,7 @@ func (h *heat) countLoad(now int64) *loadCount {
 	return c
 }
 
-// turnLoad begins a new window if it is time.
+// rotateLoad starts a new load window if the current one has ended.
 func (h *heat) turnLoad(now int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -40,7 +39,7 @@ func (h *heat) turnLoad(now int64) {
 	}
 }
 
-// loadNow returns how many keys a second are used, as cluster.NodeStatus tells it.
+// currentLoad returns the keys accessed per second in each slot range, for cluster.NodeStatus.
 func (h *heat) loadNow(now int64) []uint32 {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -11,13 +11,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
-// TestMemoryThatWasFreedCanBeUsedAtOnce, and what a command has claimed is free when it
-// has ended.
+// The test also checks that a command's reservation is released when it completes.
 func TestMemoryThatWasFreedCanBeUsedAtOnce(t *testing.T) {
 	t.Parallel()
 	s := newSeat(t, "n1")
 	m := testMap([]*seat{s}, 4, 1)
-	m.Settings.CompactionBytes = 1 << 40 // a snapshot keeps what was deleted while it is written
+	m.Settings.CompactionBytes = 1 << 40 // no snapshots, which would pin deleted data
 	publish(t, m, s)
 	waitReady(t, s)
 	s.node.admission.ledger.SetMemoryLimit(32 << 20)
@@ -50,7 +49,7 @@ func TestMemoryThatWasFreedCanBeUsedAtOnce(t *testing.T) {
 	}
 }
 
-// TestLibrariesCanBeDeletedFromAFullNode, and not added.
+// A full node rejects new libraries, but still deletes them.
 func TestLibrariesCanBeDeletedFromAFullNode(t *testing.T) {
 	t.Parallel()
 	s := newSeat(t, "n1")

@@ -14,44 +14,44 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/transport"
 )
 
-// What a client publishes goes from its node to all others, by requests that are for the node itself
-// and for no partition:
+// A published message is sent from the client's node to all other nodes, in a request that is addressed to the node
+// rather than to a partition:
 //
 //	RINGKV.MESSAGES kinds channel text [channel text ...]
 //
-// There is a byte for each message in kinds: s if it is for SSUBSCRIBE, else m. The reply has for each
-// how many clients got it there, as a uvarint. So no node has to know who wants what elsewhere, and
-// nothing has to be put right when a link was broken.
+// kinds has one byte per message: s for SSUBSCRIBE, otherwise m. The reply has one uvarint per message: the number of
+// clients that received it. Nodes therefore do not track each other's subscriptions, and there is no state to repair
+// after a broken connection.
 //
-// Few requests are under way to a node at a time, and each takes all messages that have come up
-// meanwhile: one that is published alone leaves at once, and thousands cost little more than their
-// bytes. Messages are not kept: a node that is not linked does not get them. Builds that do not know
-// them answer that they did not execute it, and are left in peace until they are linked anew.
+// Only a few requests per peer are in flight, and each carries all messages queued since the last one. A single message
+// is thus sent immediately, and thousands cost little more than their bytes. Messages are not stored: a disconnected
+// node misses them. Versions without pub/sub reply that the request was not executed, and are skipped until they
+// reconnect.
 const messagesRequest = "RINGKV.MESSAGES"
 
 const (
-	// requestsAtOnce is how many requests with messages may be under way to one node.
+	// maxBatchesInFlight limits the requests in flight to one peer.
 	requestsAtOnce = 4
-	// messagesAtOnce and messageBytes are what one of them takes, and at least one message.
+	// maxBatchMessages and maxBatchBytes limit one request, which always has at least one message.
 	messagesAtOnce = 4096
 	messageBytes   = 1 << 20
-	// waitingBytes is how much may wait for one node, this one included. What is more is dropped.
+	// maxQueuedBytes limits the queue for each node, including this one. Further messages are dropped.
 	waitingBytes = 64 << 20
-	// messagePatience is how long a client waits for a node that does not say how many got its message.
+	// publishTimeout is how long a client waits for a peer to report its number of receivers.
 	messagePatience = time.Second
 )
 
-// Subscribers are the clients of this node that want messages. Any goroutine may call it.
+// Subscribers is the set of local pub/sub clients. It must be safe for concurrent use.
 type Subscribers interface {
-	// Deliver gives a message to all who want it, and returns how often. It keeps nothing of it.
+	// Deliver sends m to the matching subscribers and returns the number of deliveries. It must not retain m.
 	Deliver(m command.Message) (clients int)
-	// About answers a question of PUBSUB, whose arguments it gets, about these clients.
+	// Query answers a PUBSUB subcommand, given its arguments, for the local clients.
 	About(question [][]byte) (reply []byte)
 }
 
-// messages is what a node does with them.
+// pubsub is the node's pub/sub state.
 type messages struct {
-	subscribers atomic.Pointer[Subscribers] // nil: nobody has clients here
+	subscribers atomic.Pointer[Subscribers] // nil until SetSubscribers
 	arrived     arrived
 	questions   questions
 
@@ -61,34 +61,34 @@ type messages struct {
 	sent, received, dropped atomic.Uint64
 }
 
-// outgoing are the messages for one other node.
+// peerQueue holds the outgoing messages for one peer.
 type outgoing struct {
 	mu      sync.Mutex
 	waiting []*letter // not sent yet
-	bytes   int       // of those
-	bundles []bundle  // under way, the oldest first
-	deaf    bool      // its build knows no messages
-	// late: it has not answered for long, so nobody waits for it until it does.
+	bytes   int       // size of queued
+	bundles []bundle  // oldest first
+	deaf    bool      // the peer's version has no pub/sub
+	// unresponsive is set when the peer times out. Publishers do not wait for it until it replies again.
 	late bool
 }
 
-// bundle is a request under way.
+// messageBatch is a request in flight.
 type bundle struct {
 	id      uint64
 	sent    int64 // monotonic
 	letters []*letter
 }
 
-// letter is a message on its way to one other node.
+// queuedMessage is a message addressed to one peer.
 type letter struct {
 	command.Message
-	count   *count   // nil: nobody waits for it
+	count   *count   // nil if no publisher is waiting
 	awaited []*count // see afterDelivery
 }
 
 func (l *letter) size() int { return len(l.Channel) + len(l.Text) }
 
-// counted says how many clients got the message there.
+// complete records the number of clients on the peer that received the message.
 func (l *letter) counted(clients int) {
 	if l.count != nil {
 		l.count.add(clients)
@@ -100,7 +100,7 @@ func (l *letter) counted(clients int) {
 	l.awaited = nil
 }
 
-// count adds up how many clients got a message, until all nodes have said so.
+// deliveryCount sums the receivers of a message, and calls done when all nodes have reported.
 type count struct {
 	clients atomic.Int64
 	open    atomic.Int32
@@ -114,9 +114,9 @@ func (c *count) add(clients int) {
 	}
 }
 
-// Publish sends a message to the clients of all other nodes. Then done, if it is not nil, is called once,
-// at the latest after about messagePatience, with how many got it: on any goroutine, so it must not block.
-// Publish returns false, and done is not called, if there is no node to wait for.
+// Publish sends a message to the clients of all other nodes. If done is not nil, it is called once with the number of
+// receivers, within about publishTimeout. It may run on any goroutine and must not block. If there is no node to wait
+// for, Publish returns false and does not call done.
 func (n *Node) Publish(m command.Message, done func(clients int)) bool {
 	var c *count
 	if done != nil {
@@ -143,7 +143,7 @@ func (n *Node) Publish(m command.Message, done func(clients int)) bool {
 		o.waiting = append(o.waiting, l)
 		o.bytes += l.size()
 		n.sendMessages(id, o)
-		if len(o.waiting) > 0 { // it outlives the caller's memory
+		if len(o.waiting) > 0 { // still queued, so copy the caller's buffers
 			if !kept {
 				m.Channel, m.Text, kept = bytes.Clone(m.Channel), bytes.Clone(m.Text), true
 			}
@@ -157,7 +157,8 @@ func (n *Node) Publish(m command.Message, done func(clients int)) bool {
 	return asked
 }
 
-// PublishAll sends messages to the clients of all nodes, this one included. Nobody may change their texts.
+// PublishAll sends messages to the clients of all nodes, including this one. Their contents must not be modified
+// afterwards.
 func (n *Node) PublishAll(messages []command.Message) {
 	for _, m := range messages {
 		n.Publish(m, nil)
@@ -187,7 +188,7 @@ func (n *Node) outgoing(to cluster.NodeID) *outgoing {
 	return o
 }
 
-// sendMessages sends what waits for a node, as far as it may. The caller holds o.mu.
+// sendMessages sends a peer's queued messages, up to the in-flight limit. o.mu must be held.
 func (n *Node) sendMessages(to cluster.NodeID, o *outgoing) {
 	for len(o.waiting) > 0 && len(o.bundles) < requestsAtOnce {
 		letters := o.next()
@@ -196,7 +197,7 @@ func (n *Node) sendMessages(to cluster.NodeID, o *outgoing) {
 			ID: id, Proto: 2, TimeoutMs: uint32(messagePatience.Milliseconds()), Args: messageArgs(letters),
 		})
 		if errors.Is(err, transport.ErrQueueFull) {
-			return // keepHouse tries again
+			return // retried by housekeeping
 		}
 		o.waiting = o.waiting[len(letters):]
 		for _, l := range letters {
@@ -214,7 +215,7 @@ func (n *Node) sendMessages(to cluster.NodeID, o *outgoing) {
 	}
 }
 
-// next returns the messages that the next request takes.
+// next returns the messages for the next request.
 func (o *outgoing) next() []*letter {
 	size := 0
 	for i, l := range o.waiting {
@@ -238,7 +239,7 @@ func messageArgs(letters []*letter) [][]byte {
 	return args
 }
 
-// giveUp notes that messages reach nobody.
+// dropMessages counts messages as dropped and completes them with no receivers.
 func (n *Node) giveUp(letters []*letter) {
 	n.messages.dropped.Add(uint64(len(letters)))
 	for _, l := range letters {
@@ -246,7 +247,7 @@ func (n *Node) giveUp(letters []*letter) {
 	}
 }
 
-// heardOfMessages takes the reply to what sendMessages sent, and tells whether it is one.
+// handlePubSubReply handles the reply to a message batch or subscriber query. It returns false for any other reply.
 func (n *Node) heardOfMessages(from cluster.NodeID, reply *transport.ForwardReply) bool {
 	o := n.outgoing(from)
 	o.mu.Lock()
@@ -273,7 +274,7 @@ func (n *Node) heardOfMessages(from cluster.NodeID, reply *transport.ForwardRepl
 	return true
 }
 
-// lostMessages gives up what is under way to a node that cannot be reached.
+// dropPeerMessages drops the queued and in-flight messages for an unreachable peer.
 func (n *Node) lostMessages(to cluster.NodeID) {
 	o := n.outgoing(to)
 	o.mu.Lock()
@@ -285,7 +286,8 @@ func (n *Node) lostMessages(to cluster.NodeID) {
 	o.waiting, o.bundles, o.bytes, o.deaf, o.late = nil, nil, 0, false, false
 }
 
-// lookAfterMessages sends what found no room, and has nobody wait for nodes that do not answer.
+// tickPubSub retries messages that did not fit into the send queue, and releases publishers that wait for unresponsive
+// peers.
 func (n *Node) lookAfterMessages(now int64) {
 	for _, id := range *n.users.peers.Load() {
 		o := n.outgoing(id)

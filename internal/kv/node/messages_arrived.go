@@ -10,24 +10,24 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/transport"
 )
 
-// A question of PUBSUB goes to all nodes, with the arguments of the command:
+// A PUBSUB query is sent to all nodes with the command's arguments:
 //
 //	RINGKV.SUBSCRIBERS subcommand [argument ...]
 const subscribersRequest = "RINGKV.SUBSCRIBERS"
 
-// arrived are messages for this node's clients. A goroutine of their own gives them out, because
-// thousands of clients may want one, and who brings it has other things to do.
+// deliveryQueue holds messages for local subscribers. A dedicated goroutine delivers them, because a message may have
+// thousands of subscribers and must not block its producer.
 type arrived struct {
 	mu    sync.Mutex
 	queue []arrival // guarded by mu
-	bytes int       // of this node's own messages in it; guarded by mu
+	bytes int       // size of the locally published messages in queue; guarded by mu
 	wake  chan struct{}
 }
 
-// arrival is what came at once.
+// delivery is a group of messages that arrived together.
 type arrival struct {
-	from      cluster.NodeID // "": commands of this node
-	id        uint64         // of the request
+	from      cluster.NodeID // "" if published locally
+	id        uint64         // request ID
 	messages  []command.Message
 	delivered *count // see afterDelivery; may be nil
 }
@@ -39,7 +39,7 @@ func (a *arrival) bytes() (n int) {
 	return n
 }
 
-// post returns false if there is too much already.
+// post queues x. It returns false if the queue is full.
 func (a *arrived) post(x arrival) bool {
 	a.mu.Lock()
 	if x.from == "" && x.delivered == nil {
@@ -66,7 +66,7 @@ func (a *arrived) take() []arrival {
 	return queue
 }
 
-// Attend has clients of this node get messages from now on. It is called once.
+// SetSubscribers starts delivering messages to s. It must be called at most once.
 func (n *Node) Attend(s Subscribers) {
 	n.messages.subscribers.Store(&s)
 	n.background(func() {
@@ -96,7 +96,7 @@ func (n *Node) deliver(s Subscribers, x arrival) {
 	}
 }
 
-// hearMessages takes a request that is about messages, and tells whether it is one.
+// handlePubSubRequest handles a peer's message batch or subscriber query. It returns false for any other request.
 func (n *Node) hearMessages(from cluster.NodeID, req *transport.ForwardRequest) bool {
 	subscribers := n.messages.subscribers.Load()
 	answer := func(reply []byte) {
@@ -129,13 +129,14 @@ func (n *Node) hearMessages(from cluster.NodeID, req *transport.ForwardRequest) 
 	return true
 }
 
-// questions are those that other nodes have yet to answer, by request ID.
+// pendingQueries tracks the unanswered subscriber queries, by request ID.
 type questions struct {
 	mu   sync.Mutex
 	open map[uint64]chan<- []byte
 }
 
-// answered takes the answer to a question, and tells whether it is one. It is empty if the node cannot say.
+// handleReply delivers the reply to a query, which is empty if the peer could not answer. It returns false for any
+// other reply.
 func (q *questions) answered(reply *transport.ForwardReply) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -147,8 +148,7 @@ func (q *questions) answered(reply *transport.ForwardReply) bool {
 	return ok
 }
 
-// AskSubscribers asks all other nodes about the subscriptions of their clients, and returns the answers
-// that came in time. It waits for them.
+// QuerySubscribers sends a PUBSUB query to all other nodes. It blocks, and returns the replies that arrive in time.
 func (n *Node) AskSubscribers(question [][]byte) (answers [][]byte) {
 	q := &n.messages.questions
 	var asked []uint64
@@ -163,7 +163,7 @@ func (n *Node) AskSubscribers(question [][]byte) (answers [][]byte) {
 		err := n.transport.SendForward(id, &transport.ForwardRequest{
 			ID: request, Proto: 2, TimeoutMs: uint32(messagePatience.Milliseconds()), Args: append([][]byte{[]byte(subscribersRequest)}, question...),
 		})
-		if err != nil { // it is not linked
+		if err != nil { // not connected
 			replies <- nil
 		}
 	}

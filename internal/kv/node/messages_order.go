@@ -19,7 +19,7 @@ func (n *Node) afterDelivery(deadline int64, then func()) {
 			(*f)()
 		}
 	}
-	all := &count{done: func(int) { n.afterFunc(0, finish) }} // done is called under locks that then may need
+	all := &count{done: func(int) { n.afterFunc(0, finish) }} // done runs under locks that the callback may need
 	all.open.Store(1)
 	waits := false
 	for _, id := range *n.users.peers.Load() {

@@ -12,12 +12,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// listener is a client that wants all messages of a channel.
+// listener is a subscriber to one channel.
 type listener struct {
 	channel string
 	mu      sync.Mutex
 	heard   []string
-	slow    chan struct{} // nil, or it takes messages when this is closed
+	slow    chan struct{} // if not nil, Deliver blocks until it is closed
 }
 
 func (l *listener) Deliver(m command.Message) int {
@@ -41,10 +41,10 @@ func (l *listener) all() []string {
 	return append([]string(nil), l.heard...)
 }
 
-// publish returns how many clients of other nodes got a message.
+// publish publishes a message and returns the number of receivers on other nodes.
 func (s *seat) publish(channel, text string) int {
 	clients := make(chan int, 1)
-	room := []byte(channel + text) // it is the caller's again when Publish returns
+	room := []byte(channel + text) // overwritten below: Publish must not retain it
 	if !s.node.Publish(command.Message{Channel: room[:len(channel)], Text: room[len(channel):]}, func(n int) { clients <- n }) {
 		return 0
 	}

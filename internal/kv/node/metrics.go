@@ -162,7 +162,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// wantedCopies returns how many copies a partition should have.
+// desiredReplicas returns the number of replicas that a partition should have.
 func (n *Node) wantedCopies() int {
 	v := n.view.Load()
 	if v == nil {
@@ -177,8 +177,8 @@ func (n *Node) wantedCopies() int {
 	return min(v.m.ReplicationFactor, nodes)
 }
 
-// upToDate returns how many voters of a partition take part, as its leader knows them, and how many
-// entries the slowest member has yet to store.
+// inSyncVoters returns the number of voters that the leader considers active and not in need of a snapshot, and the lag
+// of the slowest member in entries.
 func upToDate(leader *cluster.ReplicaStatus) (copies int, slowest uint64) {
 	for _, p := range leader.Progress {
 		if p.Match < leader.LastIndex {

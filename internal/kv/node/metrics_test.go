@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// sumOf adds a metric up over nodes, as who watches a cluster does.
+// sumOf returns the sum of a gauge over the nodes.
 func sumOf(t *testing.T, name string, seats ...*seat) (sum float64) {
 	for _, s := range seats {
 		registry := prometheus.NewPedanticRegistry()

@@ -7,15 +7,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
-// splitsCalm is for how long nothing was split when a run of splits counts as over.
+// splitQuietPeriod is the time without splits after which a series of splits is considered finished.
 const splitsCalm = 2 * time.Second
 
-// newborn are the replicas of new partitions that have yet to write their first snapshot, which the logs of their parents
-// wait for. They do so when the splits are over or the log is long: else most keys would be written once for each round.
+// newChildren holds the replicas of child partitions that have not written their first snapshot, and so pin their
+// parents' logs. The snapshots are postponed until splitting has finished or the log is long; otherwise most keys would
+// be written once per round of splits.
 type newborn struct {
 	mu       sync.Mutex
 	replicas []*replica.Replica
-	lastBusy int64 // monotonic: when one came, or memory was given back, as after each round
+	lastBusy int64 // monotonic time of the last split, or of the memory reclamation that follows it
 }
 
 func (b *newborn) add(r *replica.Replica, now int64) {
@@ -24,21 +25,21 @@ func (b *newborn) add(r *replica.Replica, now int64) {
 	b.replicas, b.lastBusy = append(b.replicas, r), now
 }
 
-// notYet says that further splits may be waiting.
+// markBusy records that more splits may follow.
 func (b *newborn) notYet(now int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.lastBusy = now
 }
 
-// isCalm tells whether nothing was split or given back for a while.
+// isQuiet reports whether splitQuietPeriod has passed without splits or memory reclamation.
 func (b *newborn) isCalm(now int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return time.Duration(now-b.lastBusy) >= splitsCalm
 }
 
-// take returns and forgets them if their time has come.
+// take removes and returns the replicas if their snapshots are due.
 func (b *newborn) take(now int64, isUrgent bool) []*replica.Replica {
 	if !isUrgent && !b.isCalm(now) {
 		return nil
@@ -50,7 +51,7 @@ func (b *newborn) take(now int64, isUrgent bool) []*replica.Replica {
 	return due
 }
 
-// storeNewborn has new partitions write their first snapshots when it is time.
+// snapshotNewChildren requests the first snapshots of child partitions when they are due.
 func (n *Node) storeNewborn(now int64, isUrgent bool) {
 	for _, r := range n.newborn.take(now, isUrgent) {
 		n.shardOf(r.Partition()).post(event{r: r, fn: r.Compact})

@@ -20,65 +20,64 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// Folders below a node's directory.
+// Subdirectories of the data directory.
 const (
 	logDir      = "log"
 	snapshotDir = "snapshots"
 )
 
-// DefaultCallTimeout is longer than an election, and shorter than clients wait by default:
-// Jedis 2 s, go-redis and Redisson 3 s, StackExchange.Redis 5 s. Some of them then send the
-// command again, as if it had not been executed, which an answer prevents.
+// DefaultCallTimeout is longer than an election and shorter than the default timeouts of common clients: Jedis 2 s,
+// go-redis and Redisson 3 s, StackExchange.Redis 5 s. Some clients resend a command after a timeout as if it had not
+// been executed; replying first prevents that.
 const DefaultCallTimeout = 1800 * time.Millisecond
 
-// Options make a Node.
+// Options configures a Node.
 type Options struct {
 	FS  vfs.FS
 	Dir string
-	// Name is the seat: the pod name, or n1 in a local cluster.
+	// Name is the member's name: the pod name, or for example n1 in a local cluster.
 	Name string
 	Zone string
-	// Addresses as host:port, as others reach this node.
+	// Advertised addresses, as host:port.
 	PeerAddress, RESPAddress, ClusterAddress, HTTPAddress, MetricsAddress string
-	// Of the ports for cluster clients that not every node has; empty: not this one.
+	// Addresses of the optional ports for cluster clients; empty if not served.
 	ClusterTLSAddress, OutsideAddress string
-	// MemoryLimit is the most bytes that data may take; 0 means no limit.
+	// MemoryLimit is the memory limit for data in bytes; 0 means no limit.
 	MemoryLimit uint64
-	// HistoryBytes is how much of each partition's newest changes is kept in memory for
-	// watches; 0 takes 256 KiB.
+	// HistoryBytes is the amount of recent changes that each partition keeps in memory for watches. The default is 256
+	// KiB.
 	HistoryBytes int
-	// CallTimeout is how long a command may wait for a leader and a quorum; 0 takes
-	// DefaultCallTimeout. Clients should wait longer for their answers.
+	// CallTimeout is how long a command may wait for a leader and a quorum. The default is DefaultCallTimeout. Client
+	// timeouts should be longer.
 	CallTimeout time.Duration
-	// RequireLogin lets nobody in before the node knows users. Without it a cluster that was
-	// never told of any serves everybody.
+	// RequireLogin rejects all clients until the node has a user list. Otherwise a cluster without users accepts every
+	// client.
 	RequireLogin bool
 	Timing       replica.Timing
 	Logger       *slog.Logger
 	Version      string
-	// Log sets what the node leaves open of its log: sizes, clock, mode.
+	// Log holds the log options that the node does not set itself: sizes, clock and mode.
 	Log wal.Options
-	// DialTLS returns with what to dial another node, for every connection; nil: this node
-	// has no certificate, and talks without TLS.
+	// DialTLS is called for the TLS configuration of each outgoing peer connection. If it is nil, the node has no
+	// certificate and connects without TLS.
 	DialTLS func() *tls.Config
-	// RequirePeerTLS refuses nodes without a certificate, whatever the map says.
+	// RequirePeerTLS rejects peers without a certificate, regardless of the cluster settings.
 	RequirePeerTLS bool
-	// PeerTLS returns what the status says of the peer port; nil: nothing.
+	// PeerTLS returns the TLS status of the peer port. It may be nil.
 	PeerTLS func() cluster.PeerTLSStatus
-	// OpenBackups and OpenRestore open the places of backups, the one where this cluster's go and the
-	// one that it was or is to be made from; nil: this node has no way there.
+	// OpenBackups opens the location that backups are written to, and OpenRestore the one that the cluster is restored
+	// from. Either is nil if the node has no access to it.
 	OpenBackups, OpenRestore func(cluster.BackupPlace) (bucket.Bucket, error)
-	// Shards is the number of shards; 0 means one for every two CPUs: connections, log
-	// and peers need the rest.
+	// Shards is the number of shards. The default is one per two CPUs, which leaves the rest for connections, the log
+	// and peers.
 	Shards int
-	// Driver runs the node in a simulation; nil means that it runs by itself.
+	// Driver, if not nil, runs the node in a simulation.
 	Driver Driver
-	// Fatal is called once when the log cannot be written any more. It must end
-	// the process.
+	// Fatal is called once if the log becomes unwritable. It must terminate the process.
 	Fatal func(error)
 }
 
-// Node is one member of a cluster, or one that waits to be taken in.
+// Node is a cluster member, or a node waiting to join a cluster.
 type Node struct {
 	opts        Options
 	fs          vfs.FS
@@ -86,8 +85,8 @@ type Node struct {
 	id          cluster.NodeID
 	logger      *slog.Logger
 	clock       replica.Clock
-	random      *rand.Rand // of keepHouse, as is nextGossip
-	nextGossip  int64      // monotonic; 0 before the first look
+	random      *rand.Rand // owned by housekeeping, as is nextGossip
+	nextGossip  int64      // monotonic; 0 before the first pass
 	timing      replica.Timing
 	callTimeout time.Duration
 	started     time.Time
@@ -104,13 +103,13 @@ type Node struct {
 	budget    *budget.Budget
 	stalls    stalls
 	forwards  forwards
-	away      forwards // calls that wait for elements at other nodes
-	nextAway  int64    // monotonic, when to look after those; keepHouse's
-	// newLeaders: some partition has another leader since those were looked after.
+	away      forwards // blocking commands that wait on other nodes
+	nextAway  int64    // monotonic time of their next check; owned by housekeeping
+	// leadersChanged is set if a leader has changed since blockedForwards was last checked.
 	newLeaders atomic.Bool
-	nowhere    command.Contexts // to see whether a call makes sense
+	nowhere    command.Contexts // validates arguments against emptyStore
 	waiting    waiting
-	sequence   atomic.Uint64 // of calls, as they came in
+	sequence   atomic.Uint64 // numbers calls in arrival order
 	refusals   refusals
 	together   unfinished
 	overdraft  overdraft
@@ -123,8 +122,8 @@ type Node struct {
 	heat       heat
 	newborn    newborn
 
-	// mapMu is held while a map is taken over or a replica comes or goes. That may be for
-	// long: on a full volume the log waits for room.
+	// mapMu is held while a map is applied or a replica is added or removed. That can take long, because on a full
+	// volume the log waits for space.
 	mapMu      sync.Mutex
 	membership atomic.Pointer[membership] // stored with mapMu held
 	former     map[cluster.NodeID]former  // guarded by mapMu
@@ -132,25 +131,25 @@ type Node struct {
 	replicasMu sync.RWMutex
 	replicas   map[uint32]*replica.Replica // guarded by replicasMu
 	tombstones map[uint32]uint64           // smallest allowed replica ID; guarded by replicasMu
-	unborn     map[uint32]*wal.Replica     // of partitions that were split, see awaitsParent; guarded by replicasMu
+	unborn     map[uint32]*wal.Replica     // see awaitsParent; guarded by replicasMu
 
 	draining   atomic.Bool
-	turnedAway atomic.Uint64 // requests of other nodes for what this one does not lead
-	// compacting: a replica writes a snapshot of its state.
+	turnedAway atomic.Uint64 // forwarded requests answered as not executed
+	// compacting is set while a replica writes a snapshot.
 	compacting atomic.Bool
 	beats      atomic.Int64 // monotonic time of the last tick of shard 0
-	served     atomic.Int64 // monotonic time when there was last something that it could serve; 0: never
+	served     atomic.Int64 // monotonic time at which canServe was last true; 0 if never
 
-	wakeHouse  func() // has it looked after at once
+	wakeHouse  func() // triggers a housekeeping pass
 	houseCalls chan struct{}
 
 	stopping chan struct{} // closed when Close begins
-	stopped  chan struct{} // closed when the shards have ended
+	stopped  chan struct{} // closed when the shards have exited
 	closing  sync.Once
 	tasks    sync.WaitGroup
 }
 
-// clock is the machine's.
+// systemClock implements replica.Clock with the operating system's clocks.
 type clock struct{ base time.Time }
 
 // Monotonic implements replica.Clock.
@@ -167,7 +166,7 @@ func (c clock) Both() (monotonic, wall int64) {
 	return int64(now.Sub(c.base)), now.UnixNano()
 }
 
-// HasPeers tells whether the cluster has other nodes.
+// HasPeers reports whether the cluster has other nodes.
 func (n *Node) HasPeers() bool {
 	v := n.view.Load()
 	return v != nil && len(v.m.Members) > 1
@@ -175,7 +174,7 @@ func (n *Node) HasPeers() bool {
 
 func (n *Node) shardOf(p uint32) *shard { return n.shards[int(p)%len(n.shards)] }
 
-// addReplica makes a replica known and gives it to its shard.
+// addReplica registers a replica and assigns it to its shard.
 func (n *Node) addReplica(r *replica.Replica) {
 	n.replicasMu.Lock()
 	n.replicas[r.Partition()] = r
@@ -191,7 +190,7 @@ func (n *Node) replica(p uint32) *replica.Replica {
 	return n.replicas[p]
 }
 
-// allReplicas returns the replicas on this node by rising partition.
+// allReplicas returns the local replicas sorted by partition.
 func (n *Node) allReplicas() []*replica.Replica {
 	n.replicasMu.RLock()
 	out := make([]*replica.Replica, 0, len(n.replicas))
@@ -230,12 +229,10 @@ func (n *Node) clusterID() string {
 	return ""
 }
 
-// Transport returns the node's peer connections, whose handler belongs on the
-// peer port.
+// Transport returns the node's peer transport. Its handler must be served on the peer port.
 func (n *Node) Transport() Transport { return n.transport }
 
-// Close stops the node and gives back every call it holds. It does not hand
-// leaderships over; Drain does.
+// Close stops the node and completes all pending calls. It does not transfer leaderships; call Drain first for that.
 func (n *Node) Close() error {
 	var err error
 	n.closing.Do(func() {
@@ -254,14 +251,14 @@ func (n *Node) Close() error {
 			n.settle(c, replica.NotExecuted)
 		}
 		for _, c := range n.waiting.giveUp() {
-			n.later(n.view.Load(), c) // it answers, as there is no later
+			n.later(n.view.Load(), c) // fails the call, since the node is stopping
 		}
 		err = errors.Join(n.log.Close(), n.lock.Close())
 	})
 	return err
 }
 
-// isStopping tells whether Close was called.
+// isStopping reports whether Close has been called.
 func (n *Node) isStopping() bool {
 	select {
 	case <-n.stopping:

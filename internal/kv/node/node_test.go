@@ -22,18 +22,18 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// patience is longer than anything takes on a busy machine.
+// testTimeout is longer than any operation takes on a busy machine.
 const patience = time.Minute
 
-// seat is one node of a test cluster, on the loopback interface.
+// testNode is one node of a test cluster, on the loopback interface.
 type seat struct {
 	t    testing.TB
 	name string
 	dir  string
 	port int
-	free net.Listener // for the first start: who gives a port back may not get it again
+	free net.Listener // kept open until the first start, to reserve the port
 	log  wal.Options
-	fs   vfs.FS // nil: the operating system's
+	fs   vfs.FS // nil means the real file system
 	node *Node
 	http *http.Server
 
@@ -50,7 +50,7 @@ func newSeat(t testing.TB, name string) *seat {
 	return s
 }
 
-// seatOn returns a seat with a volume, named after its folder, that is not started.
+// newTestNode returns a node that is named after its directory and not yet started.
 func seatOn(t testing.TB, dir string) *seat {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -65,18 +65,18 @@ func (s *seat) clusterAddress() string { return s.name + ".kv:6380" }
 
 func (s *seat) start() {
 	if s.log.SegmentBytes == 0 {
-		s.log.SegmentBytes, s.log.RetainBytes = 1<<20, 64<<20 // a large file takes half a second to prepare
+		s.log.SegmentBytes, s.log.RetainBytes = 1<<20, 64<<20 // preallocating a large segment takes half a second
 	}
 	n, err := Open(Options{
 		FS: cmp.Or[vfs.FS](s.fs, vfs.OS{}), Dir: s.dir, Name: s.name, PeerAddress: s.address(), RESPAddress: s.name + ":6379", ClusterAddress: s.clusterAddress(), Log: s.log, RequireLogin: s.requireLogin, OpenRestore: s.openRestore, OpenBackups: s.openBackups,
 		MemoryLimit: s.memoryLimit,
-		CallTimeout: cmp.Or(s.callTimeout, patience), // an election may take its time on a busy machine
+		CallTimeout: cmp.Or(s.callTimeout, patience), // elections can be slow on a busy machine
 		Logger:      slog.New(slog.NewTextHandler(s.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
 	})
 	require.NoError(s.t, err)
 	l := s.free
 	if s.free = nil; l == nil {
-		require.Eventually(s.t, func() bool { // the port may be another's for a moment
+		require.Eventually(s.t, func() bool { // the port may be in use briefly
 			l, err = net.Listen("tcp", s.address())
 			return err == nil
 		}, patience, time.Millisecond, "%s", s.address())
@@ -87,7 +87,7 @@ func (s *seat) start() {
 	go s.http.Serve(l) //nolint:errcheck // ends with Close
 }
 
-// stop ends the node without any farewell, as a crash would.
+// stop stops the node without draining it, like a crash.
 func (s *seat) stop() {
 	if s.node == nil {
 		return
@@ -97,8 +97,8 @@ func (s *seat) stop() {
 	s.node = nil
 }
 
-// stopNoticed stops the node and waits until others have noticed it: a write that they
-// send to it before has an unknown outcome.
+// stopAndWaitForPeers stops the node and waits until the others have noticed. A write forwarded to it before then would
+// have an unknown outcome.
 func (s *seat) stopNoticed(others ...*seat) {
 	id := s.node.ID()
 	s.stop()
@@ -131,7 +131,7 @@ func testMap(seats []*seat, partitions, rf int) *cluster.Map {
 	return m
 }
 
-// spread puts the first replicas on all seats in turn.
+// assignReplicas assigns the initial replicas to the nodes round-robin.
 func spread(seats []*seat, partitions, rf int) [][]cluster.Replica {
 	var out [][]cluster.Replica
 	for p := range partitions {
@@ -151,7 +151,7 @@ func publish(t testing.TB, m *cluster.Map, seats ...*seat) {
 	}
 }
 
-// waitReady waits until seats know all leaders.
+// waitReady waits until the nodes are ready and know all leaders.
 func waitReady(t testing.TB, seats ...*seat) {
 	t.Helper()
 	require.Eventually(t, func() bool {
@@ -167,7 +167,7 @@ func waitReady(t testing.TB, seats ...*seat) {
 
 func (s *seat) do(args ...string) string { return s.submit(s.newCall(args...)) }
 
-// askedByCluster executes a command of a cluster client.
+// doAsClusterClient executes a command as a Redis Cluster client.
 func (s *seat) askedByCluster(args ...string) string {
 	c := s.newCall(args...)
 	c.Cluster = true
@@ -260,7 +260,7 @@ func TestWithoutAQuorumAWriteIsRefusedAndNotExecutedLater(t *testing.T) {
 	require.Eventually(t, func() bool { ok, _ := seats[0].node.Ready(); return !ok }, patience, 20*time.Millisecond)
 	require.Contains(t, seats[0].do("SET", "k", "v"), "-CLUSTERDOWN")
 
-	// A client that gives up and sends the same again is counted once.
+	// If a client disconnects and resends its command, it is applied only once.
 	client := new(command.Client)
 	first, again := seats[0].newCall("INCR", "n"), seats[0].newCall("INCR", "n")
 	first.Client, again.Deadline = client, time.Now().Add(patience)
@@ -272,8 +272,7 @@ func TestWithoutAQuorumAWriteIsRefusedAndNotExecutedLater(t *testing.T) {
 	require.Equal(t, "$-1\r\n", seats[0].do("GET", "k"))
 }
 
-// TestACommandIsExecutedAlthoughItsClientHasLeft: as in Redis, where it counts that a
-// command was read.
+// As in Redis, a command that has been read is executed.
 func TestACommandIsExecutedAlthoughItsClientHasLeft(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 2, 2, 1)

@@ -22,7 +22,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// syncOf returns when the log syncs under a map.
+// syncOf returns the log sync policy that m specifies.
 func syncOf(m *cluster.Map) wal.Sync {
 	if m != nil && m.Settings.Sync == cluster.SyncInterval {
 		return wal.Interval(time.Second)
@@ -30,9 +30,8 @@ func syncOf(m *cluster.Map) wal.Sync {
 	return wal.Always
 }
 
-// Open starts a node on a directory: an empty one becomes a new node. What it
-// finds damaged it reports in its status; only what makes the whole volume
-// useless is an error.
+// Open starts a node in a directory, creating a new node if the directory is empty. Damaged replicas are reported in
+// the node's status. Open fails only if the whole volume is unusable.
 func Open(o Options) (*Node, error) {
 	if o.CallTimeout == 0 {
 		o.CallTimeout = DefaultCallTimeout
@@ -78,7 +77,7 @@ func Open(o Options) (*Node, error) {
 	n.started = time.UnixMilli(n.clock.WallMillis())
 	if err := n.open(); err != nil {
 		if n.log != nil {
-			n.log.Close() // it may still be writing files ahead
+			n.log.Close() // it may still be preallocating files
 		}
 		if n.lock != nil {
 			n.lock.Close()
@@ -148,7 +147,7 @@ func (n *Node) open() error {
 	return n.finishJoin(m)
 }
 
-// logOptions completes what Options.Log leaves to the node.
+// logOptions returns Options.Log with the remaining fields filled in.
 func (n *Node) logOptions(m *cluster.Map) wal.Options {
 	o := n.opts.Log
 	o.FS, o.Dir, o.SnapshotDir = n.fs, path.Join(n.dir, logDir), path.Join(n.dir, snapshotDir)
@@ -163,7 +162,7 @@ func (n *Node) logOptions(m *cluster.Map) wal.Options {
 	return o
 }
 
-// revive opens the replicas that the log knows.
+// recoverReplicas opens the replicas found in the log.
 func (n *Node) revive(found *wal.Recovery, m *cluster.Map) error {
 	if m != nil && n.membership.Load().Joined {
 		n.view.Store(n.newView(m, nil))
@@ -184,7 +183,7 @@ func (n *Node) revive(found *wal.Recovery, m *cluster.Map) error {
 			"the node rejoins as a new node", found.MetaStale.Segment, found.MetaStale.Offset, found.MetaStale.Reason)
 	}
 	if m == nil && !n.membership.Load().Joined {
-		return nil // what there is comes from a restore that was cut short, and begins anew
+		return nil // any replicas are from an interrupted restore, which starts over
 	}
 	for p, refusal := range found.Refused {
 		reason := fmt.Sprintf("log segment %d is damaged at offset %d: %s", refusal.Segment, refusal.Offset, refusal.Reason)
@@ -216,7 +215,7 @@ func (n *Node) revive(found *wal.Recovery, m *cluster.Map) error {
 	return nil
 }
 
-// finishJoin goes on where a join was cut short, and takes up the map.
+// finishJoin completes an interrupted join and applies the map.
 func (n *Node) finishJoin(m *cluster.Map) error {
 	if m == nil {
 		return nil
@@ -247,17 +246,16 @@ func (n *Node) replicaOptions(p uint32, id uint64) replica.Options {
 	}
 }
 
-// seed returns the key of a partition's hash function: the same on every replica,
-// and unknown to clients, so that they cannot make keys that collide.
+// seed returns the key of a partition's hash function. It is the same on every replica and unknown to clients, so they
+// cannot construct colliding keys.
 func (n *Node) seed(p uint32) uint64 {
 	h := fnv.New64a()
 	fmt.Fprintf(h, "%s/%d", n.membership.Load().ClusterID, p)
 	return h.Sum64()
 }
 
-// openReplica starts a replica that the log knows. One whose state cannot be
-// read takes no part and says why. A state of a later format is whole, and is not
-// given up: it is an error.
+// openReplica starts a replica found in the log, and quarantines it if its state is unreadable. State in a newer format
+// is intact and must not be discarded, so it is an error instead.
 func (n *Node) openReplica(p uint32, id uint64, rec *wal.Replica) error {
 	return n.startReplica(n.replicaOptions(p, id), rec)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// TestPipelinedWritesKeepTheirOrderWhileLeadersChange sends writes of one key as
-// one batch, again and again, while leadership goes round. The last must win.
+// TestPipelinedWritesKeepTheirOrderWhileLeadersChange repeatedly sends a batch of writes to one key while leadership
+// moves between nodes. The last write must win.
 func TestPipelinedWritesKeepTheirOrderWhileLeadersChange(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 3, 1, 3)

@@ -13,22 +13,23 @@ import (
 )
 
 const (
-	// restTicks is for how many ticks nothing is written before answers to heartbeats wait.
+	// idleTicks is the number of ticks without log writes after which heartbeat responses may be delayed.
 	restTicks = 20
-	// Entries for a spare voter go with the first one that comes spareTime after them, and without one after up to three
-	// times that, which is what a write waits more if the needed voter fails. More than spareBytes gain nothing by waiting.
+	// Entries for a follower outside the quorum are sent with the first entry that arrives deferDelay later, or
+	// otherwise after at most three times that delay. This is the extra write latency if a quorum follower fails.
+	// Batching more than maxDeferredBytes has no benefit.
 	spareTime  = 4 * time.Millisecond
 	spareBytes = 64 << 10
 )
 
-// outbox has the messages of a shard for one node, in order. All go when one of them has to.
+// outbox holds a shard's messages for one node, in order. All are sent as soon as one is due.
 type outbox struct {
 	to       cluster.NodeID
 	messages []transport.Message
 	isDue    bool
-	answers  bool // there are answers to heartbeats
-	told     int  // the tick in which the node was last sent more than those
-	// Of entries for spare voters: their bytes, and since when the first one waits.
+	answers  bool // messages includes a heartbeat response
+	told     int  // last tick with an urgent message for the node
+	// The size of the deferred entries, and the monotonic time at which the first was queued.
 	bytes int
 	since int64
 }
@@ -66,14 +67,14 @@ func (o *outbox) addSpare(m *raftpb.Message, now int64) {
 	o.isDue = o.isDue || o.bytes >= spareBytes || time.Duration(now-o.since) >= spareTime
 }
 
-// answersCanWait tells whether nobody writes, and answers to heartbeats will soon have company: the heartbeats of
-// this node's own. Such answers would be half of what an idle node sends, and wake up as many. The leases that they prolong
-// last for several heartbeats.
+// canDelayHeartbeatResp reports whether the shard is idle and heartbeat responses can be batched with its own next
+// heartbeats. Sent separately, they would make up half of an idle node's traffic and wake-ups. The delay is safe
+// because the leases that they extend last for several heartbeats.
 func (s *shard) answersCanWait(o *outbox) bool {
 	return s.ticks-s.wrote > restTicks && s.ticks-o.told <= s.node.timing.HeartbeatTicks
 }
 
-// sendDue hands the transport what cannot wait.
+// sendDue passes the messages that are due to the transport.
 func (s *shard) sendDue() {
 	s.out = slices.DeleteFunc(s.out, func(o *outbox) bool {
 		if o.isDue || o.answers && !s.answersCanWait(o) {
@@ -89,7 +90,7 @@ func (s *shard) sendDue() {
 	})
 }
 
-// remindOfSpare lets entries go that have waited in vain for further ones.
+// flushDeferred marks deferred entries as due if they have waited for deferDelay.
 func (s *shard) remindOfSpare() {
 	s.remindsOfSpare = false
 	now := s.node.clock.Monotonic()

@@ -12,7 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/transport"
 )
 
-// sender is a shard whose time and transport are the test's.
+// sender is a shard with a fake clock and transport.
 type sender struct {
 	*shard
 	time handTime
@@ -41,7 +41,7 @@ func newSender() *sender {
 	return s
 }
 
-// send is a round with some messages. It returns how many have left.
+// send runs a round with the given messages, and returns how many were passed to the transport.
 func (s *sender) send(to cluster.NodeID, messages ...replica.Message) int {
 	s.sink.sent = 0
 	for i := range s.inbox {

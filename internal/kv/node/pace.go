@@ -3,22 +3,20 @@ package node
 import "time"
 
 const (
-	// workSlice is for how long work in the background goes on without a rest. Go's
-	// scheduler would let it have a processor for 10 ms at a time.
+	// workSlice is how long background work runs between pauses. The Go scheduler would let it run for 10 ms at a time.
 	workSlice = time.Millisecond
-	// longestRest bounds a rest after a piece that took long.
+	// maxPacerSleep bounds the pause after a long step.
 	longestRest = 50 * time.Millisecond
 )
 
-// pace makes work in the background rest for as long as it worked, or several times as long,
-// waiting for the disk included: half a processor and half of the disk's time are left to others,
-// or more, and nobody waits for longer than a slice.
+// pacer throttles background work by sleeping for a multiple of the time worked, including disk waits. This leaves at
+// least half of a CPU and of the disk's time to other work, which is delayed by at most one slice.
 type pace struct {
-	times int          // as long
+	times int          // sleep time per unit of work time
 	now   func() int64 // monotonic, nanoseconds
 	sleep func(time.Duration)
-	hurry func() bool // no rest: the work is what everybody waits for
-	since int64       // when the slice began
+	hurry func() bool // reports whether to skip the pause because clients are waiting for the work
+	since int64       // start of the current slice
 }
 
 func (p *pace) rest() {
@@ -35,8 +33,8 @@ func (p *pace) rest() {
 // Pace implements replica.Host.
 func (s *shard) Pace(times int) (rest func()) { return s.node.restFor(times) }
 
-// restFor returns a function that makes work rest so many times as long as it worked. A simulation has
-// nobody who would have to wait.
+// newPacer returns a function that sleeps for the given multiple of the time worked since its last pause. In a
+// simulation it does nothing.
 func (n *Node) restFor(times int) (rest func()) {
 	if n.opts.Driver != nil {
 		return func() {}

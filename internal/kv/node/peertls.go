@@ -1,7 +1,6 @@
 package node
 
-// RequiresPeerTLS tells whether the node talks at the peer port only to who proves with a
-// certificate what he is.
+// RequiresPeerTLS reports whether connections to the peer port must authenticate with a certificate.
 func (n *Node) RequiresPeerTLS() bool {
 	return n.opts.RequirePeerTLS || n.ClusterSettings().RequirePeerTLS
 }

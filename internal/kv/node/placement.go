@@ -6,20 +6,19 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Placement is what a node knows of its cluster.
+// Placement is a node's view of where the cluster's data is.
 type Placement struct {
-	// Map is the newest map that the node has. It must not be changed.
+	// Map is the node's current cluster map. It must not be modified.
 	Map *cluster.Map
-	// Leaders is what was heard of each partition's leader; its node is "" while there
-	// is none.
+	// Leaders holds the known leader of each partition. The node is "" if there is none.
 	Leaders []cluster.Leadership
-	// Division is which partition has which slots.
+	// Division is the assignment of slots to partitions.
 	Division *ring.Division
 
-	owner func(slot uint16) uint32 // nil: no partition was ever split
+	owner func(slot uint16) uint32 // nil if no partition was ever split
 }
 
-// Placement returns what the node knows now, or false if it belongs to no cluster yet.
+// Placement returns the current placement, or false if the node has not joined a cluster.
 func (n *Node) Placement() (*Placement, bool) {
 	v := n.view.Load()
 	if v == nil {
@@ -42,10 +41,10 @@ func (t *Placement) Partition(key []byte) uint32 {
 	return t.owner(ring.Slot(key))
 }
 
-// Spreads tells whether writes of keys in several partitions can be atomic: all nodes have to know how.
+// SupportsCrossPartition reports whether all nodes support cross-partition transactions.
 func (t *Placement) Spreads() bool { return t.Map.Format() >= formats.Transactions }
 
-// Databases returns how many databases can be used: all nodes have to know those above 0.
+// Databases returns the number of usable databases. Databases above 0 require support on all nodes.
 func (t *Placement) Databases() int {
 	if t.Map.Format() < formats.Transactions {
 		return 1
@@ -56,8 +55,7 @@ func (t *Placement) Databases() int {
 // Slot returns the slot of a key.
 func (t *Placement) Slot(key []byte) uint16 { return ring.Slot(key) }
 
-// Preferred returns, by partition, the nodes that the ring prefers, best first, as many
-// as there should be replicas.
+// Preferred returns each partition's preferred nodes on the ring, best first, up to the replication factor.
 func (t *Placement) Preferred() [][]string {
 	var members []ring.Member
 	for _, m := range t.Map.Members {
@@ -77,8 +75,8 @@ func (t *Placement) Preferred() [][]string {
 	return out
 }
 
-// SmallestMajority returns on how many replicas every acknowledged write is for
-// certain; 0 while the node belongs to no cluster.
+// SmallestMajority returns the minimum number of replicas that store an acknowledged write, or 0 before the node has
+// joined a cluster.
 func (n *Node) SmallestMajority() int {
 	if v := n.view.Load(); v != nil {
 		return v.routing.smallestMajority()

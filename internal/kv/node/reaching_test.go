@@ -12,12 +12,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// script runs a script as a server has it done.
+// script runs a script in the internal form that the RESP server submits.
 func (s *seat) script(text, keys string, args ...string) string {
 	return lines(s.do(append([]string{"ringkv.run", "eval", "", "", "", text, keys}, args...)...))
 }
 
-// Keys a to d lie in four partitions.
+// Keys a to d belong to four partitions.
 func TestScriptsReachKeysThatTheyDoNotName(t *testing.T) {
 	t.Parallel()
 	seats := startSpreading(t, 3, 8, 3)
@@ -25,12 +25,12 @@ func TestScriptsReachKeysThatTheyDoNotName(t *testing.T) {
 	require.Equal(t, "*4 $1 1 $1 1 $1 1 $1 1", seats[0].script(count, "0", "a", "b", "c", "d"))
 	require.Equal(t, "*2 $1 2 $1 2", seats[1].script(count, "1", "c", "a", "b"), "with a key that it does not need")
 
-	// What it did before it came to the other key has not happened twice.
+	// Writes made before the script reaches the undeclared key are not applied twice.
 	next := `local n = redis.call('INCR', KEYS[1]) return {n, redis.pcall('INCR', 'b' .. n)}`
 	require.Equal(t, "*2 :1 :1", seats[2].script(next, "1", "e"))
 	require.Equal(t, "$1 1", lines(seats[0].do("GET", "b1")))
 
-	// Nor has what it did when its own error reads like one of ours.
+	// The same holds if the script's own error looks like an internal one.
 	for i, words := range []string{command.ErrElsewhere, "ERR " + command.ErrOthersElsewhere} {
 		fail := `redis.call('INCR', KEYS[1]) return redis.error_reply(ARGV[1])`
 		require.Contains(t, seats[i].script(fail, "1", "f", words), words)
@@ -52,7 +52,7 @@ func TestScriptsReachKeysThatTheyDoNotName(t *testing.T) {
 	require.Eventually(t, func() bool { return locks(seats) == 0 }, patience, retryAfter)
 }
 
-// Functions reach keys of several partitions as scripts do, whether they are named or not.
+// Like scripts, functions can access declared and undeclared keys in several partitions.
 func TestFunctionsReachKeysOfSeveralPartitions(t *testing.T) {
 	t.Parallel()
 	seats := startSpreading(t, 3, 8, 3)

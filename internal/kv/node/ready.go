@@ -9,20 +9,19 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
-// Healthy tells whether the event loops run.
+// Healthy reports whether the event loops are running.
 func (n *Node) Healthy() bool {
 	return n.clock.Monotonic()-n.beats.Load() < maxStall.Nanoseconds()
 }
 
-// electionGrace is how long a node that served may serve nothing before it counts as not
-// ready: an election or a hand-over takes less, and calls wait for it. To take all nodes
-// out of a Service for that long would be the failure.
+// electionGrace is how long a node stays ready after it becomes unable to serve. Elections and leadership transfers
+// take less time, and calls wait for them. Removing all nodes from a Service during one would itself cause an outage.
 const electionGrace = 3 * time.Second
 
-// Ready tells whether clients should be sent to this node, and if not, why: it belongs to
-// a cluster, does not stop, and can answer or forward something. A partition without a
-// leader has none for any node, so it is no reason to avoid this one. A node that is cut
-// off from all others, and leads nothing, serves nobody while the others may serve all.
+// Ready reports whether clients should be sent to this node and, if not, why. A node is ready if it belongs to a
+// cluster, is not stopping, and can execute or forward some commands. A leaderless partition affects all nodes equally,
+// so it is no reason to avoid this one. An isolated node that leads nothing is not ready, because the others may be
+// fully available.
 func (n *Node) Ready() (bool, string) {
 	v := n.view.Load()
 	switch {
@@ -43,8 +42,8 @@ func (n *Node) Ready() (bool, string) {
 		missing, v.routing.total())
 }
 
-// serves tells whether there is a partition whose commands this node can execute or
-// forward, or whose reads it may answer without a leader.
+// canServe reports whether this node can execute or forward commands for some partition, or may serve reads without a
+// leader.
 func (n *Node) serves(v *view) bool {
 	for p := range v.routing.count() {
 		if leader := v.routing.leader(uint32(p)); leader == n.id || leader != "" && n.transport.Linked(leader) {
@@ -56,7 +55,7 @@ func (n *Node) serves(v *view) bool {
 	})
 }
 
-// noteService remembers when this node last served.
+// updateLastServed records now if the node can serve.
 func (n *Node) noteService(now int64) {
 	if v := n.view.Load(); v != nil && n.serves(v) {
 		n.served.Store(now)

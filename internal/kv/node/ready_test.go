@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// linked is a transport that only knows who can be reached.
+// stubTransport is a transport that only reports which peers are connected.
 type linked struct {
 	Transport
 	up map[cluster.NodeID]bool
@@ -18,8 +18,7 @@ type linked struct {
 // Linked implements Transport.
 func (l linked) Linked(to cluster.NodeID) bool { return l.up[to] }
 
-// TestANodeIsReadyWhileItCanServeAnything: a Service without pods serves nothing, not even
-// the partitions that are sound.
+// If every node were unready, the Service would have no endpoints, and even healthy partitions would be unavailable.
 func TestANodeIsReadyWhileItCanServeAnything(t *testing.T) {
 	now := time.Hour
 	for name, c := range map[string]struct {
@@ -27,7 +26,7 @@ func TestANodeIsReadyWhileItCanServeAnything(t *testing.T) {
 		up       map[cluster.NodeID]bool
 		draining bool
 		served   time.Duration
-		reason   string // why it is not ready
+		reason   string // expected reason if not ready
 	}{
 		"another node leads all":                {leaders: [2]cluster.NodeID{"b", "b"}, up: map[cluster.NodeID]bool{"b": true}},
 		"one of two partitions has no leader":   {leaders: [2]cluster.NodeID{"b", ""}, up: map[cluster.NodeID]bool{"b": true}},

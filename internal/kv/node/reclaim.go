@@ -3,18 +3,18 @@ package node
 import "time"
 
 const (
-	// A shard gives memory back for reclaimFor, and then not for reclaimRest: a sixth of its time at most, however many of its
-	// partitions were split, or lost large collections.
+	// A shard reclaims memory for reclaimSlice and then pauses for reclaimPause. It thus spends at most a sixth of its
+	// time on this, however many partitions were split or large collections deleted.
 	reclaimFor  = time.Millisecond
 	reclaimRest = 5 * time.Millisecond
-	// reclaimSteps bounds it where no time passes.
+	// reclaimSteps bounds a slice when the clock is simulated and does not advance.
 	reclaimSteps = 50
 )
 
-// IsReclaiming tells whether much memory is changing hands, as while partitions split.
+// IsReclaiming reports whether much memory is being reallocated, as during splits.
 func (n *Node) IsReclaiming() bool { return !n.newborn.isCalm(n.clock.Monotonic()) }
 
-// keepReclaiming gives memory back, slice by slice, until there is none.
+// keepReclaiming reclaims memory, one slice at a time, until none is left.
 func (s *shard) keepReclaiming() {
 	if s.isReclaiming = s.reclaim(); s.isReclaiming {
 		s.node.newborn.notYet(s.node.clock.Monotonic())
@@ -22,7 +22,7 @@ func (s *shard) keepReclaiming() {
 	}
 }
 
-// reclaim lets one replica after the other give memory back for a slice of time, and tells whether there may be more.
+// reclaim lets the replicas reclaim memory in turn for one slice, and reports whether work may remain.
 func (s *shard) reclaim() (more bool) {
 	began := s.node.clock.Monotonic()
 	for done, steps := 0, 0; done < len(s.inOrder); {

@@ -9,8 +9,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// TestMemoryIsGivenBackInPassing: when all partitions were split, their shard does not do all of that work at once. With ten
-// million keys nobody was served for half a minute.
+// After all its partitions have split, a shard must not reclaim their memory in one step. With ten million keys, that
+// would block clients for half a minute.
 func TestMemoryIsGivenBackInPassing(t *testing.T) {
 	t.Parallel()
 	const partitions, keys, atOnce = 4, 40_000, 1000

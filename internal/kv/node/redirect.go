@@ -11,20 +11,17 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Calls of cluster clients go the way of all others, with two differences: what
-// another node leads is not forwarded but answered with where to ask, and what
-// concerns no key concerns only what this node leads, because such clients ask every
-// node and add up.
+// Calls from cluster clients follow the normal path, with two differences. A call for a partition that another node
+// leads is redirected instead of forwarded. A call without keys covers only the partitions that this node leads,
+// because cluster clients send it to every node and combine the results.
 //
-// A client is never sent in circles. It is sent only to a node that has said itself
-// that it leads, and news of a leader are newest at that leader: when it has ceased
-// to lead, it knows of a later term than who sent the client, and either names the
-// leader of that term or holds the call until there is one. It is sent only to a node
-// that this one has a connection to: while the old leader is gone and no new one is
-// known, the call is held. And a call that was held is forwarded at last: its client
-// may have tried others before, and clients follow only a few redirections.
+// Redirects never loop. A client is redirected only to a node that has announced its own leadership. If that node has
+// since stepped down, it knows a later term than the redirecting node, and either names that term's leader or queues
+// the call until there is one. A client is also redirected only to a connected node: between the failure of a leader
+// and the election of the next, the call is queued. A call that was queued is then forwarded, because its client may
+// already have tried other nodes, and clients follow only a few redirects.
 
-// redirect answers a call that another node leads.
+// redirect handles a cluster client's call for a partition that another node leads.
 func (n *Node) redirect(v *view, leads *cluster.Leadership, c *replica.Request) {
 	switch leader := leads.Leader.Node; {
 	case !n.transport.Linked(leader):
@@ -36,14 +33,14 @@ func (n *Node) redirect(v *view, leads *cluster.Leadership, c *replica.Request) 
 	}
 }
 
-// moved makes the reply that sends a client to the leader, unless that is this node,
-// unknown to the map, or serves no cluster clients.
+// setMovedReply sets the call's reply to a redirect to leader and reports whether it did. It does not if leader is this
+// node, is not in the map, or serves no cluster clients.
 func (n *Node) moved(v *view, leader cluster.NodeID, c *replica.Request) bool {
 	first, last, _ := c.Call.Spec.KeyRange(c.Call.Args)
 	if first > last {
 		return false
 	}
-	// The first one may stand for a database.
+	// Use the last key, because the first may be a placeholder for a database.
 	message := n.movedTo(v, leader, ring.ClientSlot(c.Call.Args[last]), c.Call.Audience)
 	if message != "" {
 		c.Call.Out.Reset()
@@ -61,8 +58,8 @@ func (n *Node) movedTo(v *view, leader cluster.NodeID, slot uint16, a command.Au
 	return fmt.Sprintf("MOVED %d %s:%d", slot, to.Host, to.Port)
 }
 
-// Moved returns the error that sends a client to the node that serves a slot of database 0, or ""
-// if that is this node or is not known for sure.
+// Moved returns the MOVED error for a slot of database 0, or "" if this node serves the slot or its leader is
+// uncertain.
 func (n *Node) Moved(slot uint16, a command.Audience) string {
 	v := n.view.Load()
 	if v == nil {
@@ -75,13 +72,13 @@ func (n *Node) Moved(slot uint16, a command.Audience) string {
 	return n.movedTo(v, leader, slot, a)
 }
 
-// flushMemory is for how long after it led a partition a node empties it for FLUSHALL.
+// flushGracePeriod is how long after losing leadership a node still includes a partition in FLUSHALL.
 const flushMemory = 10 * time.Minute
 
-// scanMemory is how long before a scan began this node may have ceased to lead a
-// partition, and still scans it: clients ask one node after the other, and the new leader
-// may have been asked before. Beyond it a node returns only keys that it serves. The other
-// nodes hold about as much, so it is what a slow client needs for a scan of this one.
+// scanGracePeriod returns how long before the start of a scan this node may have lost leadership of a partition and
+// still scan it. Clients scan nodes one by one, and may have finished with the new leader already. Outside this period,
+// a node returns only keys that it serves. Nodes hold similar amounts of data, so the period is the time that a slow
+// client needs to scan this one.
 func (n *Node) scanMemory() time.Duration {
 	const (
 		least, most = 5 * time.Second, 10 * time.Minute
@@ -97,8 +94,7 @@ func (n *Node) scanMemory() time.Duration {
 	return min(least+time.Duration(keys)*perKey, most)
 }
 
-// startOwn starts a call of a cluster client that concerns no key, on what this node
-// leads.
+// startOnLedPartitions starts a cluster client's keyless call on the partitions that this node leads.
 func (n *Node) startOwn(v *view, c *command.Call, deadline int64) {
 	if c.Spec.Scope == command.OnePartition {
 		n.scanOwn(v, c, deadline)
@@ -107,20 +103,20 @@ func (n *Node) startOwn(v *view, c *command.Call, deadline int64) {
 	now := n.clock.Monotonic()
 	since := now
 	if c.Spec.IsWrite() {
-		// FLUSHALL of a partition by two nodes is harmless, by none is not.
+		// It is harmless if two nodes flush a partition, but not if neither does.
 		since = now - flushMemory.Nanoseconds()
 	}
 	parts := v.router.RouteTo(nil, c, v.routing.ledSince(since))
 	command.Gather(c, parts)
 	client := c.Client
-	for _, p := range parts { // c belongs to its client again when the last one is answered
+	for _, p := range parts { // c must not be used once the last part completes
 		p.Call.Client = client
 		n.route(&replica.Request{Call: p.Call, Partition: p.Partition, Deadline: deadline})
 	}
 }
 
-// scanOwn goes on with a scan of what this node leads, and has led since shortly
-// before the scan began.
+// scanLedPartitions continues a scan of the partitions that this node leads, or has led since shortly before the scan
+// started.
 func (n *Node) scanOwn(v *view, c *command.Call, deadline int64) {
 	wall := n.clock.WallMillis()
 	at, begins, ok := operations.ParseNodeCursor(c.Args[1], wall)
@@ -130,7 +126,7 @@ func (n *Node) scanOwn(v *view, c *command.Call, deadline int64) {
 	}
 	age := time.Duration(wall-at.Began)*time.Millisecond + n.scanMemory()
 	since := n.clock.Monotonic() - age.Nanoseconds()
-	// A scan that began before this process knows nothing of what was led then.
+	// If the scan started before this process, the leadership history is unknown, so scan all partitions.
 	all := !begins && at.Began+operations.ScanUnit.Milliseconds() < n.started.UnixMilli()
 	next := func(from uint32) (uint32, bool) {
 		for p := from; int(p) < v.m.Count(); p++ {

@@ -17,7 +17,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// leaderSeat returns the seat whose node leads a partition.
+// waitForLeader waits for a partition to have a leader, and returns it.
 func leaderSeat(t *testing.T, seats []*seat, p uint32) *seat {
 	var found *seat
 	require.Eventually(t, func() bool {
@@ -43,7 +43,7 @@ func keyOf(p uint32, partitions int) string {
 	}
 }
 
-// handOver makes another seat lead a partition and waits until both know.
+// transferLeader moves a partition's leadership and waits until both nodes know.
 func handOver(t *testing.T, from, to *seat, p uint32) {
 	v := from.node.view.Load()
 	var replica uint64
@@ -56,13 +56,13 @@ func handOver(t *testing.T, from, to *seat, p uint32) {
 		if to.node.leads(p) && !from.node.leads(p) {
 			return true
 		}
-		// Refused while the other one is not known to have caught up.
+		// Rejected until the target is known to have caught up.
 		_ = from.node.TransferLeader(context.Background(), cluster.TransferLeader{ClusterID: v.m.ClusterID, Partition: p, To: replica})
 		return false
 	}, patience, 20*time.Millisecond)
 }
 
-// lead makes a seat lead partitions.
+// makeLeader makes a node the leader of the given partitions.
 func lead(t *testing.T, seats []*seat, to *seat, partitions ...uint32) {
 	for _, p := range partitions {
 		if from := leaderSeat(t, seats, p); from != to {
@@ -122,8 +122,8 @@ func TestReadonlyLetsAFollowerAnswerClusterClients(t *testing.T) {
 	}
 }
 
-// A client that follows what it is told gets its answer, without being sent to a node
-// that is gone, in as many redirections as there were changes.
+// A client that follows redirects gets its reply without being sent to a dead node, with at most one redirect per
+// leader change.
 func TestCallsAreHeldWhileThereIsNoLeaderToSendTheClientTo(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 3, 1, 3)
@@ -172,7 +172,7 @@ func TestWhatClusterClientsAskEveryNodeAddsUp(t *testing.T) {
 	require.Equal(t, ":0\r\n", seats[0].do("DBSIZE"))
 }
 
-// scanStep makes one call of a scan and adds the keys to those that were seen.
+// scanStep runs one SCAN and counts the returned keys in seen.
 func (s *seat) scanStep(cursor string, seen map[string]int) (next string) {
 	reply := s.askedByCluster("SCAN", cursor, "COUNT", "1000")
 	fields := strings.Split(reply, "\r\n")
@@ -198,7 +198,7 @@ func TestScansOfAllNodesSeeEveryKeyOnce(t *testing.T) {
 		require.Equal(t, "+OK\r\n", seats[0].do("SET", fmt.Sprintf("key-%d", i), "v"))
 	}
 	seen := map[string]int{}
-	for p := range uint32(8) { // all leaders that there will be are there
+	for p := range uint32(8) { // wait until every partition has a leader
 		leaderSeat(t, seats, p)
 	}
 	for _, s := range seats {
@@ -209,8 +209,8 @@ func TestScansOfAllNodesSeeEveryKeyOnce(t *testing.T) {
 	require.Equal(t, "-ERR invalid cursor\r\n", seats[0].askedByCluster("SCAN", strconv.Itoa(99<<32)))
 }
 
-// The order of events that would hide keys: the last partition goes from a node whose
-// scan has not come to it to one whose scan is over.
+// Keys could be missed if the last partition moves from a node that has not scanned it yet to one whose scan is
+// complete.
 func TestAScanMissesNothingWhenALeaderChangesMeanwhile(t *testing.T) {
 	t.Parallel()
 	const partitions, last = 8, uint32(7)
@@ -234,7 +234,7 @@ func TestAScanMissesNothingWhenALeaderChangesMeanwhile(t *testing.T) {
 	for cursor != "0" {
 		cursor = from.scanStep(cursor, seen)
 	}
-	// What from led when its scan began and has lost since counts as well.
+	// The scan includes partitions that the node led when it started and has lost since.
 	require.Len(t, seen, 200)
 
 	again := map[string]int{}
@@ -244,8 +244,8 @@ func TestAScanMissesNothingWhenALeaderChangesMeanwhile(t *testing.T) {
 	require.Len(t, again, 200)
 }
 
-// Leaders go from nodes that are yet to be scanned to those that are done. When they rest,
-// every node returns what it serves and nothing else.
+// Leadership moves from unscanned to scanned nodes. Once it is stable, each node returns exactly the keys that it
+// serves.
 func TestScansOfAllNodesMissNothingWhileLeadersMoveAndAreExactWhenTheyRest(t *testing.T) {
 	t.Parallel()
 	const partitions, keys = 8, 200

@@ -7,9 +7,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
-// refusals remember from which nodes, this one included, a write of a partition was
-// refused here: what they had sent behind it, not knowing, is refused as well, until
-// one comes that they sent when nothing was under way.
+// rejections tracks the nodes, including this one, whose write to a partition was rejected here. To preserve order, the
+// writes pipelined behind it are rejected too, until one arrives that was sent with no other write in flight.
 type refusals struct {
 	mu   sync.Mutex
 	from map[refusal]bool
@@ -20,16 +19,15 @@ type refusal struct {
 	partition uint32
 }
 
-// refuse notes that a write was refused.
+// record records that a write from node was rejected.
 func (r *refusals) refuse(node cluster.NodeID, partition uint32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.from[refusal{node, partition}] = true
 }
 
-// admit submits writes in order, but for those that have to be refused. It returns them,
-// in the memory of writes, with those that submit did not take, and sees to it that none
-// of the others follows one of them.
+// admit submits writes in order, and returns those that submit rejects or that follow a rejected write. The result
+// reuses the storage of writes.
 func (r *refusals) admit(self cluster.NodeID, writes []*replica.Request, submit func(*replica.Request) bool) (refused []*replica.Request) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -9,8 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// A call can come to a replica after its end: removing it writes a tombstone before
-// the node forgets it.
+// A call can reach a closed replica, because removal writes a tombstone before the node drops the replica.
 func TestACallToAReplicaThatIsBeingRemovedIsTriedElsewhere(t *testing.T) {
 	t.Parallel()
 	seat := startCluster(t, 1, 1, 1)[0]
@@ -27,7 +26,7 @@ func TestACallToAReplicaThatIsBeingRemovedIsTriedElsewhere(t *testing.T) {
 	}
 }
 
-// A node's clients may send until their connections end, which is later than the node.
+// Client connections outlive the node, so calls can arrive after it has stopped.
 func TestACallToANodeThatHasStoppedIsRefusedAtOnce(t *testing.T) {
 	t.Parallel()
 	seat := startCluster(t, 1, 2, 1)[0]

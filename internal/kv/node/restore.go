@@ -15,30 +15,29 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
-// A cluster can begin with a backup: then its first map has a Restore, and a node takes that map
-// like this:
+// A cluster can be created from a backup. Its first map then has a Restore field, and each node proceeds as follows:
 //
-//	PublishMap          returns at once; the node still belongs to no cluster
-//	restoring.load      reads the backup, a run of partitions at a time, and writes the first
-//	                    snapshot of each; what fails is tried again
-//	Node.enterRestored  puts all first replicas into the log, then the map beside it, and joins
+//	PublishMap         returns immediately; the node has not joined yet
+//	restoreJob.load    reads the backup, one run of partitions at a time, and writes
+//	                   each partition's first snapshot; failures are retried
+//	Node.joinRestored  logs the initial replicas, writes the map file and joins
 //
-// A node that ends before the map is on its volume begins anew. Clients are served when the
-// coordinator has found that all nodes have all of it, and says so in the next map.
+// A node that exits before the map file is written starts over. Clients are served once the coordinator has verified
+// that every node is complete and says so in the next map.
 
-// restorePause is how long a node waits before it tries again what did not work.
+// restoreRetryDelay is the delay before a failed restore attempt is retried.
 const restorePause = 5 * time.Second
 
-// restore is what a node knows of the backup that its cluster begins with.
+// restore is the node's state for creating its cluster from a backup.
 type restore struct {
-	work    atomic.Pointer[restoring] // nil: there is none under way
+	work    atomic.Pointer[restoring] // nil if no restore is in progress
 	awaited atomic.Bool               // the first map is expected to ask for a restore
 
 	mu     sync.Mutex
-	copies []cluster.RestoredCopy // with which the replicas here began; guarded by mu
+	copies []cluster.RestoredCopy // initial states of the local replicas; guarded by mu
 }
 
-// restoring is the work for one first map.
+// restoreJob restores the backup named in one initial map.
 type restoring struct {
 	node *Node
 	m    *cluster.Map
@@ -47,16 +46,16 @@ type restoring struct {
 
 	mu       sync.Mutex
 	progress cluster.RestoreProgress // guarded by mu
-	again    int64                   // monotonic, when to try again; 0: it is under way; guarded by mu
-	replaced bool                    // another cluster has taken the place of this one; guarded by mu
+	again    int64                   // monotonic; 0 while an attempt is running; guarded by mu
+	replaced bool                    // superseded by another cluster's map; guarded by mu
 
-	// These belong to the attempt under way.
+	// The remaining fields are owned by the running attempt.
 
-	first  map[uint32]*firstCopy // what is ready, by partition
-	logged bool                  // it is in the log
+	first  map[uint32]*firstCopy // by partition
+	logged bool                  // the replicas have been written to the log
 }
 
-// isFirst tells whether a first map has this node begin with replicas.
+// hasInitialReplicas reports whether m assigns any initial replicas to this node.
 func (n *Node) isFirst(m *cluster.Map) bool {
 	return slices.ContainsFunc(m.Initial, func(initial []cluster.Replica) bool { return replicaOn(initial, n.id) != nil })
 }
@@ -68,8 +67,8 @@ func replicaOn(initial []cluster.Replica, id cluster.NodeID) *cluster.Replica {
 	return nil
 }
 
-// beginRestore loads what a first map asks for. If it loads for another one, that cluster never
-// started, and this one takes its place. mapMu is held.
+// beginRestore starts restoring the backup that m names. A restore in progress for another cluster is superseded, since
+// that cluster never started. mapMu must be held.
 func (n *Node) beginRestore(m *cluster.Map) error {
 	if n.opts.OpenRestore == nil {
 		return fmt.Errorf("this node cannot restore backups: %w", cluster.ErrInvalid)
@@ -89,7 +88,7 @@ func (n *Node) beginRestore(m *cluster.Map) error {
 	return nil
 }
 
-// keepRestoring tries again what did not work.
+// retryRestore restarts a failed restore when its retry is due.
 func (n *Node) keepRestoring(now int64) {
 	r := n.restore.work.Load()
 	if r == nil {
@@ -106,7 +105,7 @@ func (n *Node) keepRestoring(now int64) {
 	}
 }
 
-// attempt goes on with the work until it is done or something is in the way.
+// attempt continues the restore until it completes or fails.
 func (r *restoring) attempt() {
 	n := r.node
 	err := r.load()
@@ -121,7 +120,7 @@ func (r *restoring) attempt() {
 		r.end()
 	case r.replaced:
 		r.forget()
-	case r.ctx.Err() == nil: // else the node stops
+	case r.ctx.Err() == nil: // otherwise the node is stopping
 		problem := backup.ProblemOf(err)
 		n.logger.Error("failed to restore the backup; will retry", "reason", problem.Reason, "error", problem.Message)
 		r.progress.Problem = problem
@@ -129,7 +128,7 @@ func (r *restoring) attempt() {
 	}
 }
 
-// giveWay ends the work for a cluster that never started. mapMu is held.
+// supersede cancels the restore of a cluster that never started. mapMu must be held.
 func (r *restoring) giveWay() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -137,15 +136,15 @@ func (r *restoring) giveWay() {
 	r.end()
 	if r.again != 0 {
 		r.forget()
-	} // else the attempt under way does it
+	} // otherwise the running attempt cleans up
 }
 
-// enterRestored makes the node a member of the cluster, with all that was loaded.
+// joinRestored joins the cluster with the loaded replicas.
 func (n *Node) enterRestored(r *restoring) error {
 	n.mapMu.Lock()
 	defer n.mapMu.Unlock()
 	if err := r.ctx.Err(); err != nil {
-		return err // another cluster has taken its place
+		return err // superseded by another cluster
 	}
 	if err := n.writeMembership(membership{ClusterID: r.m.ClusterID}); err != nil {
 		return err
@@ -157,7 +156,7 @@ func (n *Node) enterRestored(r *restoring) error {
 		}
 		r.logged = true
 	}
-	// From here on a start goes on with the map: all that it needs is in the log.
+	// Once the map file exists, a restart can complete the join from the log.
 	if err := writeJSON(n.fs, n.dir, mapFile, r.m); err != nil {
 		return err
 	}
@@ -173,7 +172,7 @@ func (n *Node) enterRestored(r *restoring) error {
 	return nil
 }
 
-// began notes the state with which a replica here began, if that was not empty.
+// recordInitialState records the hash of a local replica's initial state, unless that was empty.
 func (r *restore) began(partition uint32, create []byte) {
 	hash := replica.BeganWith(create)
 	if hash == "" {
@@ -184,19 +183,18 @@ func (r *restore) began(partition uint32, create []byte) {
 	r.copies = append(r.copies, cluster.RestoredCopy{Partition: partition, Hash: hash})
 }
 
-// isRestoring tells whether this node or another one still has to load the cluster's backup. v may
-// be nil.
+// isRestoring reports whether any node has yet to finish restoring the cluster's backup. v may be nil.
 func (n *Node) isRestoring(v *view) bool {
 	return v != nil && v.closed || v == nil && (n.restore.work.Load() != nil || n.restore.awaited.Load())
 }
 
-// AwaitRestore makes a node without a cluster answer LOADING already while the backup is looked for.
+// AwaitRestore makes a node without a cluster reply LOADING while the backup is still being located.
 func (n *Node) AwaitRestore() { n.restore.awaited.Store(true) }
 
-// Loading reports whether the cluster is being restored, and serves no client yet.
+// Loading reports whether the cluster is being restored and does not serve clients yet.
 func (n *Node) Loading() bool { return n.isRestoring(n.view.Load()) }
 
-// serviceProblem returns the error reply for all commands, or "". v may be nil.
+// unavailableError returns the error reply for all commands if the node cannot serve yet, or "". v may be nil.
 func (n *Node) serviceProblem(v *view) string {
 	switch {
 	case v != nil && !v.closed:
@@ -207,7 +205,7 @@ func (n *Node) serviceProblem(v *view) string {
 	return command.ErrNoCluster
 }
 
-// restoreProgress returns how far the node is with a backup; nil: there is none to load.
+// restoreProgress returns the progress of the restore, or nil if there is none.
 func (n *Node) restoreProgress() *cluster.RestoreProgress {
 	v := n.view.Load()
 	if work := n.restore.work.Load(); v == nil && work != nil {
@@ -225,7 +223,7 @@ func (n *Node) restoreProgress() *cluster.RestoreProgress {
 	return &cluster.RestoreProgress{ClusterID: v.m.ClusterID, Done: size, Total: size, Finished: true, Copies: slices.Clone(n.restore.copies)}
 }
 
-// tellRestore puts into a status what concerns backups that a cluster begins with.
+// addRestoreStatus fills in the restore fields of s.
 func (n *Node) tellRestore(s *cluster.NodeStatus) {
 	if n.opts.OpenRestore != nil {
 		s.BackupFormat = backup.Format
@@ -233,7 +231,7 @@ func (n *Node) tellRestore(s *cluster.NodeStatus) {
 	if s.Restore = n.restoreProgress(); s.Restore == nil || !s.Restore.Finished {
 		return
 	}
-	// The next map has to say that there are users before anybody is served.
+	// Report the restored users, so that the next map announces them before any client is served.
 	if r := n.replica(operations.UsersPartition); r != nil {
 		st := r.Store()
 		st.RLock()
@@ -243,7 +241,7 @@ func (n *Node) tellRestore(s *cluster.NodeStatus) {
 	}
 }
 
-// restoreReport says how far the node is, for people.
+// restoreMessage returns a human-readable description of the restore's progress.
 func (n *Node) restoreReport() string {
 	p := n.restoreProgress()
 	switch {

@@ -11,13 +11,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// firstCopy is a replica that is ready to begin.
+// initialReplica is a restored replica that is ready to start.
 type firstCopy struct {
 	write *wal.Write
 	state *store.Store
 }
 
-// load makes the first copies that are still missing.
+// load restores the replicas that are still missing.
 func (r *restoring) load() error {
 	n := r.node
 	place, err := n.opts.OpenRestore(r.m.Restore.Place)
@@ -35,7 +35,7 @@ func (r *restoring) load() error {
 			continue
 		}
 		mine = append(mine, uint32(p))
-		if r.first[uint32(p)] == nil { // else an earlier attempt made it
+		if r.first[uint32(p)] == nil { // otherwise loaded by an earlier attempt
 			missing = append(missing, uint32(p))
 		}
 	}
@@ -54,16 +54,16 @@ func (r *restoring) load() error {
 	return nil
 }
 
-// hasRoomFor refuses a backup that memory or volume would not hold.
+// checkCapacity returns an error if the partitions would not fit into memory or on the volume.
 func (r *restoring) hasRoomFor(from *backup.Restoring, partitions []uint32) error {
 	n := r.node
 	var memory, disk uint64
 	for _, p := range partitions {
 		keys, bytes := from.Size(p)
-		memory += bytes + bytes/16 + 16*keys // blocks that are not quite full, and the index
+		memory += bytes + bytes/16 + 16*keys // partly filled blocks, and the index
 		disk += bytes + bytes/8
 		if r.m.Restore.Until > 0 {
-			disk += bytes // the log, for a while
+			disk += bytes // temporary space for the archived log
 		}
 	}
 	problem := func(format string, args ...any) error {
@@ -81,7 +81,7 @@ func (r *restoring) hasRoomFor(from *backup.Restoring, partitions []uint32) erro
 	return nil
 }
 
-// plan says how much there is to do, and what of it is done.
+// initProgress computes the total and the already completed bytes.
 func (r *restoring) plan(from *backup.Restoring, mine []uint32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -96,7 +96,7 @@ func (r *restoring) plan(from *backup.Restoring, mine []uint32) {
 	}
 }
 
-// loadRun makes the copies of partitions that come from the same part of the backup.
+// loadRun restores partitions that come from the same part of the backup.
 func (r *restoring) loadRun(from *backup.Restoring, run []uint32) error {
 	r.mu.Lock()
 	before, size := r.progress.Done, from.ReadBytes(run)
@@ -104,7 +104,7 @@ func (r *restoring) loadRun(from *backup.Restoring, run []uint32) error {
 	stores, err := from.Load(r.ctx, run, func(bytes int) error {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		// What is stored is a little more or less than what it takes in memory.
+		// The stored size differs slightly from the size in memory, so cap the progress.
 		r.progress.Done = min(r.progress.Done+uint64(bytes), before+size)
 		return r.ctx.Err()
 	})
@@ -117,7 +117,7 @@ func (r *restoring) loadRun(from *backup.Restoring, run []uint32) error {
 			return err
 		}
 	}
-	for i, p := range run { // all of a run or nothing
+	for i, p := range run { // record a run only when it is complete
 		r.first[p] = copies[i]
 	}
 	r.mu.Lock()
@@ -126,11 +126,11 @@ func (r *restoring) loadRun(from *backup.Restoring, run []uint32) error {
 	return nil
 }
 
-// writeFirst writes the first snapshot of a replica.
+// writeInitialSnapshot writes the first snapshot of a restored replica.
 func (n *Node) writeFirst(p uint32, initial []cluster.Replica, st *store.Store, newest cluster.Millis) (*firstCopy, error) {
 	id := replicaOn(initial, n.id).ID
 	b := &replica.Beginning{Newest: int64(newest), Hash: fmt.Sprintf("%016x", st.Hash())}
-	// The time keeps the names of several attempts apart.
+	// The timestamp keeps file names unique across attempts.
 	b.File = fmt.Sprintf("p%05d-r%d-restored-%d.snap", p, id, n.clock.WallMillis())
 	f, err := wal.CreateSnapshotFile(n.fs, n.log.SnapshotDir(), b.File)
 	if err != nil {
@@ -149,7 +149,7 @@ func (n *Node) writeFirst(p uint32, initial []cluster.Replica, st *store.Store, 
 	return &firstCopy{write: w, state: st}, err
 }
 
-// begin returns what the log gets, and the states that are in memory.
+// initialWrites returns the log writes that create the restored replicas, and their stores.
 func (r *restoring) begin() (writes []*wal.Write, states map[uint32]*store.Store) {
 	states = map[uint32]*store.Store{}
 	for p := range r.m.Initial {
@@ -161,8 +161,7 @@ func (r *restoring) begin() (writes []*wal.Write, states map[uint32]*store.Store
 	return writes, states
 }
 
-// forget deletes the snapshots of a cluster that another one took the place of. What stays is
-// deleted at the next start.
+// removeSnapshots deletes the snapshots of a superseded restore. Any that remain are deleted at the next start.
 func (r *restoring) forget() {
 	n := r.node
 	for _, c := range r.first {

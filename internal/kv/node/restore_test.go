@@ -21,7 +21,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
-// kept is a backup in a folder, and what a client of the cluster saw when it was made.
+// testBackup is a backup in a directory, with the replies that the source cluster gave when it was taken.
 type kept struct {
 	dir     string
 	restore cluster.Restore
@@ -30,7 +30,7 @@ type kept struct {
 
 var openFolder = func(p cluster.BackupPlace) (bucket.Bucket, error) { return backup.OpenPlace(p, "") }
 
-// keep backs up a node that has one copy of everything, with keys of all types.
+// createTestBackup backs up a single-node cluster with keys of all types.
 func keep(t *testing.T, partitions int) *kept {
 	s := newSeat(t, "old")
 	m := testMap([]*seat{s}, partitions, 1)
@@ -77,7 +77,7 @@ func keep(t *testing.T, partitions int) *kept {
 	return k
 }
 
-// restoringSeats returns new nodes that can restore, and a first map for them.
+// newRestoreNodes returns new nodes that can restore the backup, and their initial map.
 func (k *kept) restoringSeats(t *testing.T, nodes, partitions int, open func(cluster.BackupPlace) (bucket.Bucket, error)) ([]*seat, *cluster.Map) {
 	var seats []*seat
 	for i := range nodes {
@@ -91,7 +91,7 @@ func (k *kept) restoringSeats(t *testing.T, nodes, partitions int, open func(clu
 	return seats, m
 }
 
-// restored waits until a node has the first map with all that belongs to it.
+// waitRestored waits until the node has restored its replicas and applied m.
 func (s *seat) restored(m *cluster.Map) *cluster.RestoreProgress {
 	var status *cluster.NodeStatus
 	require.Eventually(s.t, func() bool {
@@ -104,7 +104,8 @@ func (s *seat) restored(m *cluster.Map) *cluster.RestoreProgress {
 	return status.Restore
 }
 
-// serve is what the coordinator does when all have restored the same.
+// finishRestore acts as the coordinator: it checks that all nodes restored the same state, and publishes the map that
+// enables service.
 func serve(t *testing.T, m *cluster.Map, seats ...*seat) {
 	hashes := map[uint32]string{}
 	for _, s := range seats {
@@ -135,7 +136,7 @@ func (k *kept) requireServed(t *testing.T, s *seat) {
 	for _, e := range k.seen {
 		want, got := string(e.Reply), s.do(e.Command...)
 		if e.Command[0] == "HGETALL" || e.Command[0] == "SMEMBERS" {
-			want, got = sortedLines(want), sortedLines(got) // their order is nobody's promise
+			want, got = sortedLines(want), sortedLines(got) // the order is unspecified
 		}
 		require.Equal(t, want, got, "%q", e.Command)
 	}
@@ -151,7 +152,7 @@ func TestAClusterOfAnySizeBeginsWithABackup(t *testing.T) {
 	for _, size := range []struct{ nodes, partitions int }{{1, 1}, {4, 64}, {3, 16}} {
 		t.Run(fmt.Sprintf("%d nodes, %d partitions", size.nodes, size.partitions), func(t *testing.T) {
 			seats, m := k.restoringSeats(t, size.nodes, size.partitions, openFolder)
-			own := size.partitions == 1 // it gets a password of its own
+			own := size.partitions == 1 // this cluster does not inherit the default user's password
 			restore := k.restore
 			restore.OwnUsers, m.Restore = own, &restore
 			publish(t, m, seats...)
@@ -177,7 +178,7 @@ func TestAClusterOfAnySizeBeginsWithABackup(t *testing.T) {
 	}
 }
 
-// brokenBucket fails after some reads, until it is mended.
+// brokenBucket fails the Get on which reads counts down to zero.
 type brokenBucket struct {
 	bucket.Bucket
 	reads atomic.Int64
@@ -199,7 +200,7 @@ func TestANodeThatEndsWhileItRestoresBeginsAnew(t *testing.T) {
 		b.Bucket, err = openFolder(p)
 		return b, err
 	}
-	b.reads.Store(4) // the manifest and two states
+	b.reads.Store(4) // fail after the manifest and two snapshots
 	seats, m := k.restoringSeats(t, 1, 4, open)
 	s := seats[0]
 	publish(t, m, s)

@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
-// pauses is a driver that notes after what time it should call.
+// recordingDriver is a driver that records the delays passed to AfterFunc.
 type pauses struct {
 	Driver
 	asked []time.Duration

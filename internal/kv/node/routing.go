@@ -12,36 +12,35 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// routing knows the leader of every partition: from the node's own replicas, and
-// from what leaders tell everybody. It works without the coordinator.
+// routing tracks the leader of every partition, from the local replicas and from leaders' announcements. It does not
+// depend on the coordinator.
 type routing struct {
 	self      cluster.NodeID
 	monotonic func() int64
-	places    atomic.Pointer[[]*place] // by partition; it grows
-	changes   atomic.Uint64            // of what clients are told
+	places    atomic.Pointer[[]*place] // by partition; only grows
+	changes   atomic.Uint64            // counts changes visible to clients
 
 	mu      sync.Mutex                   // held while an entry changes
-	there   int                          // partitions that have slots; guarded by mu
-	known   int                          // those of them with a leader; guarded by mu
-	broken  int64                        // since when not all have one, see leaderless; guarded by mu
+	there   int                          // partitions that own slots; guarded by mu
+	known   int                          // active partitions with a known leader; guarded by mu
+	broken  int64                        // see leaderless; guarded by mu
 	waiting map[uint32]map[uint64]func() // run when the partition's entry changes; guarded by mu
 	nextID  uint64                       // guarded by mu
 }
 
-// place is what is known of a partition.
+// routeEntry is the routing state of one partition.
 type place struct {
 	news    atomic.Pointer[cluster.Leadership] // nil while unknown
 	history leaderHistory
-	said    atomic.Int64 // when another node last said that it leads, monotonic
-	// followed is the last term in which the replica here knew the leader; guarded by routing.mu.
+	said    atomic.Int64 // monotonic time of the last announcement by a remote leader
+	// followedTerm is the last term in which the local replica knew the leader. Guarded by routing.mu.
 	followed uint64
 }
 
-// neverWhole is the time since when partitions lack a leader on a node that has not
-// known all leaders yet.
+// neverComplete is the value of incompleteSince until the node has known all leaders at once.
 const neverWhole = math.MinInt64
 
-// newRouting takes a clock in nanoseconds.
+// newRouting returns an empty routing table. monotonic returns nanoseconds.
 func newRouting(self cluster.NodeID, partitions int, monotonic func() int64) *routing {
 	t := &routing{
 		self:      self,
@@ -55,7 +54,7 @@ func newRouting(self cluster.NodeID, partitions int, monotonic func() int64) *ro
 	return t
 }
 
-// grow makes room for more partitions, which have no slots yet.
+// grow adds entries for new partitions, which own no slots yet.
 func (t *routing) grow(partitions int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -66,7 +65,7 @@ func (t *routing) grow(partitions int) {
 	t.places.Store(&places)
 }
 
-// expect says which partitions have slots: those should have a leader.
+// setDivision counts the partitions that own slots, and so should have a leader.
 func (t *routing) expect(d *ring.Division) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -78,23 +77,23 @@ func (t *routing) expect(d *ring.Division) {
 	}
 }
 
-// total returns how many partitions have slots.
+// total returns the number of partitions that own slots.
 func (t *routing) total() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.there
 }
 
-// count returns how many partitions there is room for.
+// count returns the number of entries.
 func (t *routing) count() int { return len(*t.places.Load()) }
 
-// at returns what is known of a partition.
+// at returns the entry for a partition.
 func (t *routing) at(partition uint32) *place { return (*t.places.Load())[partition] }
 
 // leader returns the node that leads a partition, or "" when none is known.
 func (t *routing) leader(partition uint32) cluster.NodeID { return t.leading(partition).Leader.Node }
 
-// leading returns who leads a partition and since which term; no node when none is known.
+// leadership returns a partition's leader and term. The node is "" if the leader is unknown.
 func (t *routing) leading(partition uint32) *cluster.Leadership {
 	if e := t.at(partition).news.Load(); e != nil {
 		return e
@@ -104,14 +103,13 @@ func (t *routing) leading(partition uint32) *cluster.Leadership {
 
 var nobodyLeads cluster.Leadership
 
-// learn takes over news that are newer than what is known: of a later term, or of
-// the same term with a leader where none was known or with a later configuration.
-// A replica of this node (local) that votes can also say that it no longer knows the leader. One that has yet to
-// hear of the leader, as that of a new partition, says nothing by that.
-// It tells whether anything changed.
+// update applies news if it is newer than the current entry, and reports whether the entry changed. It is newer if it
+// has a later term or, within a term, names a previously unknown leader or has a later configuration. A local voting
+// replica can also report that it has lost the leader. That is ignored if the replica never knew the leader in this
+// term, as happens in a new partition.
 //
-// A leader also says that it leads when it can serve. Others may know by then who it is, and may have asked it too early:
-// they need not wait any longer.
+// A leader announces itself once it can serve. Other nodes may have learned of it earlier and had their calls rejected,
+// so an announcement wakes waiting calls even if nothing changed.
 func (t *routing) learn(news cluster.Leadership, local bool) bool {
 	if int(news.Partition) >= t.count() {
 		return false
@@ -148,8 +146,7 @@ func (t *routing) learn(news cluster.Leadership, local bool) bool {
 	return changed
 }
 
-// tally notes that a partition has a leader now, or has none any more. The caller
-// holds mu.
+// countLeader records that a partition has gained or lost its leader. t.mu must be held.
 func (t *routing) tally(has bool) {
 	if has {
 		t.known++
@@ -161,8 +158,8 @@ func (t *routing) tally(has bool) {
 	t.known--
 }
 
-// votesIn tells whether this node has a vote in a partition, as far as is known. A replica that was taken out of its group
-// may not know, and misses a leader that others have. It says so until it is deleted, which can take long.
+// votesIn reports whether this node is a voter in the partition, as far as is known. A replica that was removed from
+// its group may be unaware of that, and keeps reporting a missing leader until it is deleted, which can take long.
 func (t *routing) votesIn(known *cluster.Leadership) bool {
 	return len(known.Voters) == 0 || slices.ContainsFunc(known.Voters, func(v cluster.Replica) bool { return v.Node == t.self })
 }
@@ -179,8 +176,8 @@ func newer(a, b *cluster.Leadership, local bool) bool {
 	}
 }
 
-// onChange runs fn once, when the partition's entry next changes, on any
-// goroutine. The returned function takes that back.
+// onChange runs fn once, on any goroutine, when the partition's entry next changes. The returned function cancels the
+// callback.
 func (t *routing) onChange(partition uint32, fn func()) (cancel func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -197,8 +194,8 @@ func (t *routing) onChange(partition uint32, fn func()) (cancel func()) {
 	}
 }
 
-// leaderless returns how many partitions have no known leader, and for how long not
-// all have had one: for ever on a node that never knew all.
+// leaderless returns the number of partitions without a known leader, and the time since all last had one. The time is
+// the maximum duration if the node has never known all leaders.
 func (t *routing) leaderless() (partitions int, since time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -212,14 +209,14 @@ func (t *routing) leaderless() (partitions int, since time.Duration) {
 	}
 }
 
-// smallestMajority returns the smallest number of voters that make a majority of
-// their partition: on so many replicas every acknowledged write certainly is.
+// smallestMajority returns the smallest quorum size of any partition. Every acknowledged write is stored on at least
+// that many replicas.
 func (t *routing) smallestMajority() int {
 	smallest := 0
 	for _, at := range *t.places.Load() {
 		e := at.news.Load()
 		if e == nil || len(e.Voters) == 0 {
-			return 1 // the leader's own, more is not known
+			return 1 // only the leader's replica is certain
 		}
 		if majority := len(e.Voters)/2 + 1; smallest == 0 || majority < smallest {
 			smallest = majority

@@ -14,7 +14,7 @@ func led(term, confIndex uint64, node cluster.NodeID) cluster.Leadership {
 	return cluster.Leadership{Partition: 0, Term: term, ConfIndex: confIndex, Leader: cluster.Replica{ID: 1, Node: node}}
 }
 
-// among gives news the voters on some nodes.
+// withVoters returns news with a voter on each of the nodes.
 func among(news cluster.Leadership, nodes ...cluster.NodeID) cluster.Leadership {
 	for i, node := range nodes {
 		news.Voters = append(news.Voters, cluster.Replica{ID: uint64(i + 1), Node: node})
@@ -33,7 +33,7 @@ func TestRoutingTakesOverOnlyWhatIsNewer(t *testing.T) {
 	for name, c := range map[string]struct {
 		have, news cluster.Leadership
 		local      bool
-		unheard    bool // the replica here has not heard the leader that is known
+		unheard    bool // the local replica has not heard from the known leader
 		taken      bool
 	}{
 		"a later term":                            {have: led(3, 1, "a"), news: led(4, 1, "b"), taken: true},
@@ -103,7 +103,7 @@ func TestTheTimeWithoutALeaderBeginsWhenTheFirstIsLostAndEndsWithTheLast(t *test
 		require.Equal(t, wantSince, since)
 		now += time.Second
 	}
-	step(partition(0, 1, "a"), 1, math.MaxInt64) // never all
+	step(partition(0, 1, "a"), 1, math.MaxInt64) // not all leaders have been known yet
 	step(partition(0, 1, ""), 2, math.MaxInt64)
 	step(partition(0, 2, "a"), 1, math.MaxInt64)
 	step(partition(1, 1, "a"), 0, 0)

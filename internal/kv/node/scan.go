@@ -8,24 +8,24 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
-// maxScanned is about how many bytes of keys a SCAN brings together.
+// maxScanned is the approximate limit on the key bytes that one SCAN collects.
 const maxScanned = 8 << 20
 
 var scanSpec = catalog.Commands.Lookup([]byte("scan"))
 
-// scan is a SCAN of a database that is spread. Each partition is looked at by a call of its own. When one is at
-// its end before there are as many keys as the client wants, the next one follows at once: so one SCAN returns
-// all of a small database, as programs expect that were made for one Redis.
+// scan is a SCAN of a multi-partition database, with one call per partition. If a partition is exhausted before COUNT
+// keys are found, the scan continues with the next. One SCAN thus returns all of a small database, as applications
+// written for a single Redis expect.
 type scan struct {
 	node     *Node
 	call     *command.Call // the client's
 	deadline int64
 	wanted   int64
 	found    int64
-	keys     []byte // as in the reply
+	keys     []byte // RESP-encoded
 }
 
-// scanning returns the call that takes the place of a SCAN.
+// wrapScan returns the call to route in place of a client's SCAN.
 func (n *Node) scanning(c *command.Call, deadline int64) *command.Call {
 	s := &scan{node: n, call: c, deadline: deadline, wanted: 10}
 	for i := 2; i+1 < len(c.Args); i += 2 {
@@ -43,14 +43,14 @@ func (s *scan) part(args [][]byte) *command.Call {
 	return part
 }
 
-// take takes the reply of a partition.
+// onReply handles the reply from one partition.
 func (s *scan) take(part *command.Call) {
 	cursor, found, keys, ok := readScan(part.Out.Buf)
 	if !ok && s.keys == nil { // an error
 		s.call.Complete(part.Out.Buf)
 		return
 	}
-	if !ok { // the client gets what there is, and finds out itself about this partition
+	if !ok { // return the keys so far; the next SCAN retries this partition
 		s.finish(part.Args[1])
 		return
 	}
@@ -75,7 +75,7 @@ func (s *scan) finish(cursor []byte) {
 	s.call.Complete(append(r.Buf, s.keys...))
 }
 
-// readScan takes the reply to a SCAN apart; not ok: it is an error.
+// parseScanReply parses a SCAN reply. ok is false for an error reply.
 func readScan(reply []byte) (cursor []byte, found int64, keys []byte, ok bool) {
 	parts, ok := command.Elements(reply)
 	if !ok || len(parts) != 2 {

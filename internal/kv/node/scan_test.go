@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestScansMissNothingWhileLeadersChange scans through all nodes in turn, while
-// leadership goes round and keys come and go.
+// TestScansMissNothingWhileLeadersChange sends the steps of a scan to all nodes in turn, while leadership moves and
+// keys are added and deleted.
 func TestScansMissNothingWhileLeadersChange(t *testing.T) {
 	t.Parallel()
 	const partitions, keys = 4, 2000
@@ -50,7 +50,8 @@ func TestScansMissNothingWhileLeadersChange(t *testing.T) {
 	require.Greater(t, churn, 100)
 }
 
-// TestOneScanReturnsASmallDatabase, whatever partitions it has. Of a large one it returns about as much as was asked for.
+// One SCAN returns all of a small database, however many partitions it has. For a large one, it returns about COUNT
+// keys.
 func TestOneScanReturnsASmallDatabase(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 3, 8, 3)

@@ -10,17 +10,16 @@ import (
 )
 
 const (
-	// retryAfter is the pause before a leader that did not take a call is asked
-	// again, unless there is news of another one.
+	// retryAfter is the delay before a call is resent to a leader that rejected it, unless the leader changes first.
 	retryAfter = 20 * time.Millisecond
-	// newsTimeout bounds the wait for news of a leader: news may get lost.
+	// leaderWaitTimeout bounds the wait for a leader announcement, which may be lost.
 	newsTimeout = 500 * time.Millisecond
 )
 
-// stoppingReply answers what a node did not execute before it stopped.
+// stoppingReply is the error for calls that were not executed before the node stopped.
 const stoppingReply = command.ClusterDown + " this node is stopping: the command was not executed"
 
-// answered takes a call back from a replica here.
+// onReplicaOutcome handles a call that a local replica has finished with.
 func (n *Node) answered(c *replica.Request, o replica.Outcome) {
 	if !c.IsWrite() && o == replica.Done && n.hold(c) {
 		return
@@ -32,8 +31,7 @@ func (n *Node) answered(c *replica.Request, o replica.Outcome) {
 	n.settle(c, o)
 }
 
-// settle decides what becomes of a call that a replica here or another node had: a reply,
-// or another try.
+// handleOutcome replies to or retries a call, given its outcome on a local replica or another node.
 func (n *Node) settle(c *replica.Request, o replica.Outcome) {
 	if origin, ok := c.Origin.(*remoteOrigin); ok {
 		if o == replica.Waiting {
@@ -48,11 +46,11 @@ func (n *Node) settle(c *replica.Request, o replica.Outcome) {
 	}
 	if _, ok := c.Origin.(ownWrite); ok {
 		if o == replica.NotExecuted {
-			// If another node refused it, the next local write is a first one.
+			// If another node rejected it, the next local write is marked as first, which clears this record.
 			n.refusals.refuse(n.id, c.Partition)
 		}
 		again := o == replica.NotExecuted && c.Deadline > n.clock.Monotonic() && !c.Call.Client.HasLeft() && !n.isStopping()
-		c.Waited = c.Waited || again // before others can send it
+		c.Waited = c.Waited || again // set before another goroutine can send it
 		later, due := n.waiting.leave(c, again)
 		if due {
 			defer n.tryAgain(c.Partition)
@@ -71,7 +69,7 @@ func (n *Node) settle(c *replica.Request, o replica.Outcome) {
 		n.blocks(c)
 	case replica.Unknown:
 		if c.Wait != nil {
-			c.Wait.Lost = true // the next leader knows what became of it
+			c.Wait.Lost = true // the next leader can resolve the outcome
 			n.later(n.view.Load(), c)
 			return
 		}
@@ -81,13 +79,13 @@ func (n *Node) settle(c *replica.Request, o replica.Outcome) {
 	}
 }
 
-// failUnknown completes a call of this node's own that may have been executed.
+// failUnknown fails a local call that may or may not have been executed.
 func (n *Node) failUnknown(c *replica.Request) {
 	n.fail(c, fmt.Sprintf(command.UnknownResult+" partition %d did not confirm in time: the command may or may not have been executed",
 		c.Partition))
 }
 
-// reply completes a call of this node's own with the reply that it has.
+// reply completes a local call with its current reply.
 func (n *Node) reply(c *replica.Request) {
 	if c.Wait != nil {
 		c.Call.Client.Block(nil)
@@ -95,7 +93,7 @@ func (n *Node) reply(c *replica.Request) {
 	c.Call.Finish()
 }
 
-// fail completes a call of this node's own with an error.
+// fail completes a local call with an error.
 func (n *Node) fail(c *replica.Request, message string) {
 	c.Call.ReadAt = command.Position{}
 	c.Call.Out.Reset()
@@ -103,10 +101,10 @@ func (n *Node) fail(c *replica.Request, message string) {
 	n.reply(c)
 }
 
-// later routes a call again when there is news of a leader, or soon, until its
-// deadline or until its client has left.
+// retryOrFail queues a call to be routed again after a leader change or a short delay. It fails the call instead if its
+// deadline has passed, its client has disconnected or the node is stopping.
 func (n *Node) later(v *view, c *replica.Request) {
-	// Each is asked once: what changes meanwhile must not make the reply another one.
+	// Evaluate each condition once, so that a concurrent change cannot select the wrong reply.
 	stopping, left, late := n.isStopping(), c.Call.Client.HasLeft(), c.Deadline <= n.clock.Monotonic()
 	inVain := stopping || left || late
 	switch {
@@ -115,7 +113,7 @@ func (n *Node) later(v *view, c *replica.Request) {
 	case stopping:
 		n.fail(c, stoppingReply)
 	case isErrand(c) && !inVain:
-		n.afterFunc(retryAfter, func() { n.send(c, false) }) // it waits for nobody
+		n.afterFunc(retryAfter, func() { n.send(c, false) }) // priority commands bypass the queue
 	case left:
 		n.fail(c, fmt.Sprintf(command.ClusterDown+" partition %d has no reachable leader, and the client has disconnected: the command "+
 			"was not executed", c.Partition))
@@ -123,19 +121,18 @@ func (n *Node) later(v *view, c *replica.Request) {
 		c.Waited = true
 		if n.waiting.join(c) {
 			n.tryLater(v, c)
-		} // else it goes when the first that waits goes
+		} // otherwise a retry of the queue is already scheduled
 	case c.Call.Cluster && n.moved(v, v.routing.leader(c.Partition), c):
-		n.reply(c) // where the client is sent now is not known to answer from here
+		n.reply(c) // redirect, although this node could not get a reply from that leader
 	default:
 		n.fail(c, fmt.Sprintf(command.ClusterDown+" partition %d has no reachable leader: the command was not executed", c.Partition))
 	}
 }
 
-// tryLater sees to it that what waits behind c goes when there is news of a leader,
-// or soon.
+// scheduleRetry retries the queue that holds c after a leader change or a short delay.
 func (n *Node) tryLater(v *view, c *replica.Request) {
 	left := c.Deadline - n.clock.Monotonic()
-	known, wait := v.routing.leader(c.Partition), time.Duration(0) // somebody else leads by now
+	known, wait := v.routing.leader(c.Partition), time.Duration(0) // no delay if the leader has changed
 	switch known {
 	case "":
 		wait = newsTimeout
@@ -154,7 +151,7 @@ func (n *Node) tryLater(v *view, c *replica.Request) {
 	}
 }
 
-// tryAgain routes what waits for a partition, in order.
+// retryQueued routes the queued calls of a partition again, in order.
 func (n *Node) tryAgain(partition uint32) {
 	calls := n.waiting.takeAll(partition)
 	if len(calls) == 0 {
@@ -172,7 +169,7 @@ func (n *Node) tryAgain(partition uint32) {
 	}
 }
 
-// endWaits answers the calls that have waited for a leader in vain.
+// expireQueued fails the queued calls whose deadline has passed.
 func (n *Node) endWaits(now int64) {
 	for _, c := range n.waiting.takeExpired(now) {
 		n.later(n.view.Load(), c)

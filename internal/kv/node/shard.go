@@ -11,44 +11,43 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// A shard is one goroutine that owns a part of the node's replicas. It works in
-// rounds: take all that has arrived, give it to the replicas, let each replica
-// that was touched flush, then hand all log writes to the log and all messages to
-// the transport, one call each. Under load a round grows, and with it the batch.
+// A shard is a goroutine that owns a subset of the node's replicas. It works in rounds: it passes all pending events to
+// the replicas, flushes each replica that was touched, and then hands the resulting log writes to the log and the
+// messages to the transport in batches. Under load, rounds and their batches grow.
 type shard struct {
 	node *Node
 
 	mu    sync.Mutex
 	inbox []event       // guarded by mu
 	wake  chan struct{} // holds one token when the inbox is not empty
-	// wakeUp takes the place of wake if the node has a driver.
+	// wakeUp replaces wake if the node has a driver.
 	wakeUp func()
 	// heartbeats are repeated while the goroutine is stalled; see stall.go.
 	heartbeats heartbeats
 
 	// Owned by the goroutine.
 
-	replicas []*replica.Replica // by partition; nil for those of others
-	inOrder  []*replica.Replica // the same without the gaps
-	events   []event            // of the last round, for its memory
+	replicas []*replica.Replica // indexed by partition; nil if not owned by this shard
+	inOrder  []*replica.Replica // replicas without the nil entries
+	events   []event            // buffer reused from the last round
 	touched  []*replica.Replica
-	isTouch  []*replica.Replica // by partition: who is in touched
+	isTouch  []*replica.Replica // the members of touched, indexed by partition
 	writes   []*wal.Write
-	out      []*outbox // by rising node ID
-	// remindsOfSpare: a timer runs that calls remindOfSpare.
+	out      []*outbox // sorted by node ID
+	// deferTimerSet is true while a timer for flushDeferred is pending.
 	remindsOfSpare bool
-	// ticks counts them. wrote is the one in which something was last written to the log.
+	// ticks counts the ticks, and lastWriteTick is its value at the last log write.
 	ticks    int
 	wrote    int
 	lastTick int64
 	stalled  int64 // how much of stalls.elapsed has been added to the deadlines of the replicas' calls
-	// lastGiven is the place in inOrder of the last leadership that was given away, and reclaiming that of the
-	// replica which gives memory back.
+	// Round-robin positions in inOrder: the last replica considered for a leadership transfer, and the one that is
+	// reclaiming memory.
 	lastGiven, reclaiming int
-	isReclaiming          bool // a timer runs for the next slice of that
+	isReclaiming          bool // a timer for the next reclaim slice is pending
 }
 
-// event is one thing for a replica, or, with r nil, for the shard.
+// event is a unit of work for a replica or, if r is nil, for the shard.
 type event struct {
 	r    *replica.Replica
 	fn   func()
@@ -71,7 +70,7 @@ func (s *shard) post(es ...event) {
 		s.wakeUp()
 		return
 	case !first:
-		return // whoever was first wakes it
+		return // already woken by the first event
 	}
 	select {
 	case s.wake <- struct{}{}:
@@ -87,7 +86,7 @@ func (s *shard) do(fn func()) bool {
 	return s.node.await(done)
 }
 
-// makeRoom lets replicas and isTouch have a place for a partition.
+// grow extends replicas and touchedByPartition to include partition.
 func (s *shard) makeRoom(partition uint32) {
 	if missing := int(partition) + 1 - len(s.replicas); missing > 0 {
 		s.replicas = append(s.replicas, make([]*replica.Replica, missing)...)
@@ -95,20 +94,20 @@ func (s *shard) makeRoom(partition uint32) {
 	}
 }
 
-// own makes a replica the shard's.
+// add makes the shard the owner of r.
 func (s *shard) own(r *replica.Replica) {
 	s.makeRoom(r.Partition())
 	s.replicas[r.Partition()] = r
 	s.list()
 }
 
-// disown forgets a replica.
+// remove removes r from the shard.
 func (s *shard) disown(r *replica.Replica) {
 	s.replicas[r.Partition()] = nil
 	s.list()
 }
 
-// list renews inOrder.
+// rebuildInOrder recomputes inOrder from replicas.
 func (s *shard) list() {
 	clear(s.inOrder)
 	s.inOrder = s.inOrder[:0]
@@ -119,7 +118,7 @@ func (s *shard) list() {
 	}
 }
 
-// run is the goroutine.
+// run is the shard's event loop.
 func (s *shard) run() {
 	tick := s.node.timing.Tick
 	timer := time.NewTimer(tick)
@@ -132,8 +131,8 @@ func (s *shard) run() {
 			s.close()
 			return
 		case <-s.wake:
-			// Let everybody who can run add to the round: who woke this goroutine
-			// makes it the next to run, with little to do.
+			// Yield so that other runnable goroutines can add to the round. The scheduler runs a woken goroutine next,
+			// when it would have little to batch.
 			runtime.Gosched()
 		case <-timer.C:
 		}
@@ -152,9 +151,8 @@ func (s *shard) repeatHeartbeats(stalledSince int64) {
 	}
 }
 
-// round does all that there is to do, and tells whether that was a tick. Ticks are
-// spaced from the last tick that was given, never made up for: see
-// replica.Replica.Tick.
+// round processes all pending events and reports whether it also ticked the replicas. Ticks are spaced from the
+// previous tick, and missed ones are not made up; see replica.Replica.Tick.
 func (s *shard) round() (ticked bool) {
 	s.mu.Lock()
 	events := s.inbox
@@ -194,7 +192,7 @@ func (s *shard) handle(e *event) {
 		}
 		r := s.replicas[e.msg.Partition]
 		if r == nil || r.ID() != e.msg.Raft.GetTo() {
-			return // a replica that is gone, or not yet here
+			return // the replica was removed or does not exist yet
 		}
 		r.Step(e.from, replica.Message{Raft: e.msg.Raft, SentAt: e.msg.SentAt, Echo: e.msg.Echo})
 		s.touch(r)
@@ -208,8 +206,8 @@ func (s *shard) handle(e *event) {
 	}
 }
 
-// touch has a replica flushed at the end of the round. Others can know it, and have
-// something for it, a moment before the shard owns it.
+// touch schedules r to be flushed at the end of the round. Events for a replica can arrive just before the shard owns
+// it.
 func (s *shard) touch(r *replica.Replica) {
 	p := r.Partition()
 	s.makeRoom(p)
@@ -219,7 +217,7 @@ func (s *shard) touch(r *replica.Replica) {
 	}
 }
 
-// flush ends a round.
+// flush flushes the touched replicas, and submits their log writes and messages.
 func (s *shard) flush() {
 	for i := 0; i < len(s.touched); i++ {
 		s.touched[i].Flush()
@@ -237,7 +235,7 @@ func (s *shard) flush() {
 	s.sendDue()
 }
 
-// close gives back all calls.
+// close closes the replicas, which completes their pending calls.
 func (s *shard) close() {
 	for _, r := range s.inOrder {
 		r.Close()

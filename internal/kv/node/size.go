@@ -7,28 +7,26 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/transport"
 )
 
-// slowestBytes is how many bytes of a command or a reply are counted on to get where they
-// have to in a second: all copies and their disks, on machines that are busy with other
-// things.
+// minBytesPerSecond is the assumed worst-case throughput for a command or reply, including replication and disk writes
+// on busy machines.
 const slowestBytes = 2 << 20
 
-// timeFor returns how much longer something of that size may take than something short.
+// transferTime returns the extra time allowed for a command or reply of the given size.
 func timeFor(bytes int) time.Duration { return time.Duration(bytes) * time.Second / slowestBytes }
 
-// Only the node that answers a forwarded command knows how long the reply is. It announces
-// a long one, so that the other one waits for it: with a reply to a request that was never
-// sent, which earlier builds ignore. Its ID is that of the request but for the highest bit,
-// and its text is the size.
+// Only the node that executes a forwarded command knows the size of the reply. It announces a large reply so that the
+// sender extends its deadline. The announcement is an unsolicited reply, which older versions ignore. Its ID is the
+// request ID with announcedBit flipped, and its body is the size.
 const announcedBit = 1 << 63
 
-// announceFrom is the size from which on a reply is announced.
+// announceThreshold is the minimum size of a reply that is announced.
 const announceFrom = 1 << 20
 
 func announcement(id uint64, size int) *transport.ForwardReply {
 	return &transport.ForwardReply{ID: id ^ announcedBit, Status: transport.ForwardOK, Reply: strconv.AppendInt(nil, int64(size), 10)}
 }
 
-// heed gives a call time for the reply that was announced. Other replies change nothing.
+// extendForAnnounced extends a call's deadline if reply announces a large reply to it. Other replies are ignored.
 func (f *forwards) heed(reply *transport.ForwardReply) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/transport"
 )
 
-// TestALongValueHasTimeToBeStored: a short command would be given up at once.
+// With this timeout, a small command would expire immediately.
 func TestALongValueHasTimeToBeStored(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 1, 1)[0]
@@ -22,7 +22,7 @@ func TestALongValueHasTimeToBeStored(t *testing.T) {
 	require.Equal(t, "+OK\r\n", s.do("SET", "k", value))
 }
 
-// sentReplies is a transport that keeps what is answered to other nodes.
+// sentReplies is a transport that records the replies to other nodes.
 type sentReplies struct {
 	Transport
 	all []*transport.ForwardReply
@@ -33,7 +33,7 @@ func (s *sentReplies) SendForwardReply(_ cluster.NodeID, reply *transport.Forwar
 	s.all = append(s.all, reply)
 }
 
-// TestALongReplyOfAnotherNodeIsWaitedFor: only that node knows how long it is.
+// Only the executing node knows the size of a reply, so it must announce a large one.
 func TestALongReplyOfAnotherNodeIsWaitedFor(t *testing.T) {
 	asking := &Node{forwards: forwards{open: map[uint64]forwarded{}}}
 	request := watching([]byte("k"), nil, 0)

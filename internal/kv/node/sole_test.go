@@ -10,9 +10,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// TestASurvivorOfTwoGoesOnAloneWithAllThatWasAcknowledged: what was acknowledged
-// by two voters is on both, so either may go on alone; a restart must not undo it,
-// and the other one must not disturb when it returns.
+// With two voters, both have every acknowledged write, so either can continue alone. The change must survive a restart,
+// and the other node must not disrupt the survivor when it returns.
 func TestASurvivorOfTwoGoesOnAloneWithAllThatWasAcknowledged(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 2, 1, 2)
@@ -42,7 +41,7 @@ func TestASurvivorOfTwoGoesOnAloneWithAllThatWasAcknowledged(t *testing.T) {
 	require.Equal(t, bulk("alone"), survivor.do("GET", "k"))
 
 	other.start()
-	// Long enough for it to stand for election, and lose.
+	// Wait long enough for it to start an election and lose.
 	for end := time.Now().Add(3 * time.Duration(survivor.node.timing.ElectionTicks) * survivor.node.timing.Tick); time.Now().Before(end); {
 		require.Equal(t, "+OK\r\n", survivor.do("SET", "k", "with the other back"))
 		require.Equal(t, bulk("with the other back"), survivor.do("GET", "k"))

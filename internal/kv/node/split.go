@@ -12,9 +12,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// When a partition was split (see replica/split.go), a node hears of the new one from its own replica or from its
-// leader. From then on it sends there what has moved. What it had sent to the old partition comes back, and goes
-// again by its keys; nothing that came later overtakes it (see waiting.divide).
+// After a split (see replica/split.go), a node learns of the child partition from its own replica or from the child's
+// leader, and routes the moved slots there. Calls already sent to the parent are rejected and routed again by key.
+// Later calls cannot overtake them; see writeOrder.fenceSplit.
 
 // SplitPartition implements cluster.Admin.
 func (n *Node) SplitPartition(_ context.Context, req cluster.SplitPartition) error {
@@ -38,21 +38,21 @@ func (s *shard) StartOffspring(p *replica.Offspring) {
 	have, smallest, rec := n.replicas[p.Partition], n.tombstones[p.Partition], n.unborn[p.Partition]
 	n.replicasMu.RUnlock()
 	switch {
-	case have != nil || p.ID < smallest: // a start of the node has come by here again
+	case have != nil || p.ID < smallest: // the split entry is being replayed after a restart
 		if have == nil || have.IsStored() {
 			s.replicas[p.Parent].Settled(p.Partition)
 		}
 	case rec != nil:
 		n.background(func() { n.startOffspring(p, rec, false) })
 	default:
-		// It need not wait until that is on stable storage: whatever it promises comes behind it in the log.
+		// There is no need to wait for durability: anything that the replica promises follows this record in the log.
 		w := p.Create
 		n.log.Append(w)
 		n.startOffspring(p, &wal.Replica{Replica: p.ID, Create: w.Create, HardState: *w.HardState, Snapshot: w.Snapshot}, true)
 	}
 }
 
-// startOffspring starts a replica that the log has.
+// startChild starts a child replica whose creation record is in the log.
 func (n *Node) startOffspring(p *replica.Offspring, rec *wal.Replica, isNew bool) {
 	o := n.replicaOptions(p.Partition, p.ID)
 	o.State = p.State
@@ -68,14 +68,14 @@ func (n *Node) startOffspring(p *replica.Offspring, rec *wal.Replica, isNew bool
 	n.replicasMu.Unlock()
 	if r := n.replica(p.Partition); r != nil {
 		n.newborn.add(r, n.clock.Monotonic())
-		n.leadershipChanged(r) // it has no leader yet, but now this node knows that it is there
+		n.leadershipChanged(r) // no leader yet, but routing must learn that the partition exists
 	}
 }
 
 // Stored implements replica.Host.
 func (s *shard) Stored(r *replica.Replica) { s.node.settleParent(r.Partition()) }
 
-// settleParent tells the partition from which another one was split that it needs the old log no more.
+// releaseParentLog tells the parent of a child partition that it no longer has to retain its log for the child.
 func (n *Node) settleParent(partition uint32) {
 	v := n.view.Load()
 	if v == nil || int(partition) < v.m.Partitions || int(partition) >= v.m.Count() {
@@ -87,8 +87,8 @@ func (n *Node) settleParent(partition uint32) {
 	}
 }
 
-// awaitsParent tells whether the log's replica of a partition begins with a state that another one's log has, which
-// makes it when it comes by there again.
+// awaitsParent reports whether a recovered replica gets its initial state from its parent, when the parent replays the
+// split entry. If the parent's log can no longer provide that state, problem says so.
 func awaitsParent(rec *wal.Replica, found *wal.Recovery) (waits bool, problem string) {
 	from := replica.SplitFrom(rec)
 	if from == nil {
@@ -102,8 +102,8 @@ func awaitsParent(rec *wal.Replica, found *wal.Recovery) (waits bool, problem st
 	return true, ""
 }
 
-// recallSplits notes that the entries which have split partitions are committed, which a log may not say yet. So they
-// are applied before the leader, whose log may be shorter by now, can send a snapshot instead.
+// markSplitsCommitted raises each parent's commit index to its split entry, as the stored index may lag. The split is
+// then applied before the leader, which may have truncated its log, can send a snapshot instead.
 func recallSplits(found *wal.Recovery) {
 	for _, rec := range found.Replicas {
 		from := replica.SplitFrom(rec)
@@ -116,8 +116,8 @@ func recallSplits(found *wal.Recovery) {
 	}
 }
 
-// tellOffspring adds what has come to be while a status was made, so that nobody who sees a partition split misses the
-// new one. Replicas that wait for their parents' logs are sound, and know nothing yet.
+// addChildStatus adds replicas that were created while s was being built, so that a status which shows a split also
+// shows the child. Replicas that wait for their parent's log are reported as healthy followers with no data yet.
 func (n *Node) tellOffspring(s *cluster.NodeStatus) {
 	isTold := func(p uint32) bool {
 		return slices.ContainsFunc(s.Replicas, func(r cluster.ReplicaStatus) bool { return r.Partition == p })
@@ -139,8 +139,8 @@ func (n *Node) tellOffspring(s *cluster.NodeStatus) {
 	}
 }
 
-// divisionOf returns which partition has which slots, as far as this node knows: a partition is there when the map
-// says so, or when somebody has told of it.
+// divisionOf returns the assignment of slots to partitions as known to this node. A child partition exists once the map
+// marks its split as done or the routing table has heard of it.
 func divisionOf(m *cluster.Map, t *routing) *ring.Division {
 	splits := make([]ring.Split, len(m.Splits))
 	for i, s := range m.Splits {
@@ -149,7 +149,7 @@ func divisionOf(m *cluster.Map, t *routing) *ring.Division {
 	return ring.Divide(m.Partitions, splits)
 }
 
-// divide takes note of partitions that have come to be.
+// refreshDivision updates the view with newly discovered child partitions.
 func (n *Node) divide() {
 	n.viewMu.Lock()
 	defer n.viewMu.Unlock()
@@ -163,8 +163,8 @@ func (n *Node) divide() {
 	}
 }
 
-// noteBirths has what is under way to partitions arrive before anything new comes to those that were split from them
-// since the last view. It tells whether there are any.
+// fenceNewSplits makes new writes to each child created since the last view wait for the writes in flight to its
+// parent. It reports whether there are any new children.
 func (n *Node) noteBirths(last, next *view) (some bool) {
 	for i, s := range next.m.Splits {
 		child := uint32(next.m.Partitions + i)
@@ -178,7 +178,7 @@ func (n *Node) noteBirths(last, next *view) (some bool) {
 	return some
 }
 
-// learn takes over news of a leader.
+// updateLeader applies a leadership update, which may also reveal a new partition.
 func (n *Node) learn(v *view, news cluster.Leadership, local bool) {
 	if !v.routing.learn(news, local) {
 		return
@@ -189,12 +189,12 @@ func (n *Node) learn(v *view, news cluster.Leadership, local bool) {
 	}
 }
 
-// isOutdated tells whether the partition of a call has been split since it was routed.
+// isStaleRoute reports whether the call's partition has been split since the call was routed.
 func (v *view) isOutdated(c *replica.Request) bool {
 	return v.router.Division != nil && c.Call.Spec.CountsSplits() && c.Call.Splits != v.division.Times[c.Partition]
 }
 
-// placeWait notes where the keys of a call are that may wait, and tells whether that is one partition.
+// routeWait updates the partition of a blocking call, and reports whether all its keys are still in one partition.
 func (v *view) placeWait(c *replica.Request) bool {
 	if v.router.Division == nil {
 		return true
@@ -211,8 +211,8 @@ func (v *view) placeWait(c *replica.Request) bool {
 	return true
 }
 
-// goesElsewhere sends a call on its way whose partition has been split since it was routed, if it is about more
-// than one partition now. Otherwise it only notes which one that is.
+// rerouteAfterSplit handles a call whose partition has been split since it was routed. If the call still maps to one
+// partition, it updates c.Partition and returns false. It returns true if it has restarted or failed the call.
 func (n *Node) goesElsewhere(v *view, c *replica.Request) bool {
 	if !v.isOutdated(c) {
 		return false
@@ -233,7 +233,7 @@ func (n *Node) goesElsewhere(v *view, c *replica.Request) bool {
 	case stays:
 		return false
 	case c.MayHaveHappened():
-		n.failUnknown(c) // the new partition does not know what the old one did
+		n.failUnknown(c) // the child cannot deduplicate against the parent
 		return true
 	case len(parts) == 1 && parts[0].Call == c.Call && parts[0].Partition != command.Several:
 		c.Partition, c.Sent = parts[0].Partition, nil

@@ -19,7 +19,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// split splits a partition of a cluster, and returns when the new one has a leader.
+// split splits a partition and waits until the child has a leader.
 func split(t testing.TB, parent uint32, seats ...*seat) {
 	t.Helper()
 	m := seats[0].node.view.Load().m.Clone()
@@ -48,8 +48,8 @@ func split(t testing.TB, parent uint32, seats ...*seat) {
 	}, patience, time.Millisecond)
 }
 
-// TestAPartitionSplitsUnderItsClients: counters lose nothing and count nothing twice, whole commands see each key
-// once, and nobody gets an error.
+// During splits, no increment is lost or duplicated, keyspace-wide commands see each key once, and no client gets an
+// error.
 func TestAPartitionSplitsUnderItsClients(t *testing.T) {
 	seats := startNewest(t, 3, 2, 3)
 	const keys, clients = 60, 6
@@ -103,7 +103,7 @@ func TestAPartitionSplitsUnderItsClients(t *testing.T) {
 	check()
 	alike(t, seats...)
 
-	// The new partitions come back from what is in the logs of the old ones.
+	// After a restart, the children are recovered from their parents' logs.
 	for _, s := range seats {
 		s.stop()
 	}
@@ -115,7 +115,7 @@ func TestAPartitionSplitsUnderItsClients(t *testing.T) {
 	alike(t, seats...)
 }
 
-// alike waits until all copies of all partitions are the same.
+// waitForIdenticalReplicas waits until the replicas of every partition have the same state.
 func alike(t testing.TB, seats ...*seat) {
 	t.Helper()
 	for p := range seats[0].node.view.Load().m.Count() {

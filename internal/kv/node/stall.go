@@ -33,7 +33,7 @@ const (
 	stallReplyID = 0x5354414c4c5f4d53
 )
 
-// stalls accounts for the time that nodes of the cluster spend in long commands. Any goroutine may use it.
+// stalls accounts for the time that nodes of the cluster spend in long commands. It is safe for concurrent use.
 type stalls struct {
 	clock replica.Clock
 	// interval is the time between reports; 0 disables them, as in simulations.

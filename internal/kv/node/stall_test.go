@@ -46,7 +46,7 @@ func TestALongCommandCausesNoElectionAndFailsNoCall(t *testing.T) {
 			var reads, writes []*command.Call
 			for _, s := range seats {
 				read, write := s.newCall("GET", "k"), s.newCall("SET", s.name, "1")
-				s.node.Submit([]*command.Call{read, write}) // returns, as it must on an event loop
+				s.node.Submit([]*command.Call{read, write}) // must not block, as it runs on an event loop
 				reads, writes = append(reads, read), append(writes, write)
 			}
 			until := seats[0].node.stalls.elapsed() + (DefaultCallTimeout + time.Second/2).Nanoseconds()

@@ -12,24 +12,22 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/transport"
 )
 
-// A call finds its way like this:
+// Calls are routed as follows:
 //
 //	Submit ── keys in several partitions? ──> one part per partition, merged at the end
-//	   │              └── that belong together? ──> a transaction (together.go)
-//	 route ── leader here ──> replica ──> answered
-//	   ├───── leader elsewhere ──> forward ──> ForwardReply
-//	   │              └──────────> a cluster client's: answer where (see redirect)
-//	   └───── no leader, or it did not execute: wait for news of a leader, route again
+//	   │              └── must be atomic? ──> a transaction (txn.go)
+//	 route ── local leader ──> replica ──> onReplicaOutcome
+//	   ├───── remote leader ──> forward ──> ForwardReply
+//	   │              └───────> cluster client: MOVED (see redirect)
+//	   └───── no leader, or not executed: wait for a leader and route again
 //
-// The wait ends at the call's deadline, or when its client has left. A call is tried
-// again only when it certainly was not executed; everything else is answered
-// UNKNOWNRESULT, which no client repeats by itself.
+// The wait ends at the call's deadline or when its client disconnects. A call is retried only if it cannot be executed
+// twice as a result. Otherwise it fails with UNKNOWNRESULT, which no client retries automatically.
 
-// maxCommandBytes bounds a write: its log entry must fit into one record on the way
-// to the followers.
+// maxCommandBytes bounds a write, so that its log entry fits into one transport record.
 const maxCommandBytes = transport.MaxRecordBytes - 1<<20
 
-// Submit implements resp.Backend: it takes calls in order and returns at once.
+// Submit implements resp.Backend. It starts the calls in order and does not wait for them.
 func (n *Node) Submit(calls []*command.Call) {
 	v := n.view.Load()
 	now := n.clock.Monotonic()
@@ -65,7 +63,7 @@ func (n *Node) start(v *view, b *batch, c *command.Call, deadline int64) {
 		return
 	}
 	if c.Spec.Pauses(c.Args) {
-		b.send() // what came before it
+		b.send() // earlier writes go first
 		if c.Spec.IsWrite() {
 			n.startWait(v, c)
 		} else {
@@ -78,7 +76,7 @@ func (n *Node) start(v *view, b *batch, c *command.Call, deadline int64) {
 		return
 	}
 	if c.Spec.Naming {
-		b.send() // what came before it
+		b.send() // earlier writes go first
 		n.startTogether(b, c, deadline)
 		return
 	}
@@ -93,29 +91,28 @@ func (n *Node) start(v *view, b *batch, c *command.Call, deadline int64) {
 	parts := v.router.Route(room[:0], c)
 	command.Gather(c, parts)
 	client, trail := c.Client, c.Trail
-	for _, p := range parts { // c belongs to its client again when the last one is answered
+	for _, p := range parts { // c must not be used once the last part completes
 		p.Call.Client, p.Call.Trail = client, trail
 		if trail != nil && p.Partition != command.Several && v.routing.leader(p.Partition) == n.id {
-			trail(p.Partition, string(n.id)) // send tells of the others
+			trail(p.Partition, string(n.id)) // remote leaders are reported by send
 		}
 		write := p.Call.Spec.IsWrite()
 		switch {
 		case p.Partition == command.Several:
-			b.send() // what came before it
+			b.send() // earlier writes go first
 			n.startTogether(b, c, deadline)
 		case !write && n.readNow(v, b.now, p):
 		case write && v.routing.leader(p.Partition) == n.id:
 			b.add(p, deadline)
 		default:
-			b.send() // its partition may have had another leader a moment ago
+			b.send() // the batch may hold writes from before a leader change
 			n.route(&replica.Request{Call: p.Call, Partition: p.Partition, Deadline: deadline})
 		}
 	}
 }
 
-// readNow answers a read of a partition that this node leads under a lease, as almost
-// all reads are, without a request. It tells whether it did; if not, the part is
-// untouched.
+// tryLeaseRead is the fast path for reads: it serves a part under the local leader's lease without allocating a
+// request. If it returns false, the part is unchanged.
 func (n *Node) readNow(v *view, now int64, p command.Part) bool {
 	if p.Call.Spec.Program != nil || p.Call.Spec.Wait != nil || v.routing.leader(p.Partition) != n.id {
 		return false
@@ -128,8 +125,8 @@ func (n *Node) readNow(v *view, now int64, p command.Part) bool {
 	return true
 }
 
-// readBriefly answers a read under a lease, unless it takes long. Then the call is untouched, but
-// for TakesLong.
+// tryShortRead serves a read under a lease, unless the read turns out to be long. In that case it changes only
+// c.TakesLong and returns false.
 func readBriefly(r *replica.Replica, c *command.Call, now int64) bool {
 	if c.TakesLong {
 		return false
@@ -140,14 +137,13 @@ func readBriefly(r *replica.Replica, c *command.Call, now int64) bool {
 	return answered
 }
 
-// route sends a call that came in just now on its way.
+// route assigns a sequence number to a new call and sends it.
 func (n *Node) route(c *replica.Request) {
 	c.Sequence = n.sequence.Add(1)
 	n.send(c, false)
 }
 
-// send sends a call on its way to the leader of its partition. again means that it
-// comes from waiting.takeAll.
+// send sends a call to the leader of its partition. again is true for calls from writeOrder.takeAll.
 func (n *Node) send(c *replica.Request, again bool) {
 	if c.Wait != nil || isErrand(c) {
 		n.ask(c)
@@ -179,7 +175,7 @@ func (n *Node) send(c *replica.Request, again bool) {
 	case leader != n.id && c.Call.Cluster && !c.Waited:
 		n.redirect(v, leads, c)
 	case c.IsWrite() && len(n.waiting.enter([]*replica.Request{c}, leader, again)) == 0:
-		// it goes when those before it have gone
+		// Queued behind earlier writes.
 	case leader == n.id:
 		c.Asked = leader
 		if c.Sent != nil {
@@ -192,7 +188,7 @@ func (n *Node) send(c *replica.Request, again bool) {
 	}
 }
 
-// execute gives a call to the local replica, which leads or will refuse.
+// execute passes a call to the local replica, which rejects it unless it is the leader.
 func (n *Node) execute(c *replica.Request) {
 	r := n.replica(c.Partition)
 	switch {
@@ -215,7 +211,7 @@ func (n *Node) execute(c *replica.Request) {
 	}
 }
 
-// readAside answers a read that takes long, on a goroutine that nobody waits for.
+// runLongRead serves a long read. It runs on its own goroutine so that it blocks no other work.
 func (n *Node) readAside(r *replica.Replica, c *replica.Request) {
 	watchdog := n.stalls.watch(nil)
 	answered := r.TryRead(c.Call, n.clock.Monotonic())
@@ -228,12 +224,12 @@ func (n *Node) readAside(r *replica.Replica, c *replica.Request) {
 	}
 }
 
-// refuses tells whether a call must not go to the replica here, and makes the reply
-// that says why. Whether there is room is decided later, when the call is proposed; see admission.
+// rejectInvalid reports whether a call must not reach the local replica, and if so sets its error reply. Capacity is
+// checked later, when the call is proposed; see admission.
 func (n *Node) refuses(partition uint32, c *command.Call) bool {
 	switch {
 	case c.Spec.Program != nil && catalog.Commands.Executable(c.Args) == nil:
-		// It must not get into the log: no replica could apply it.
+		// Keep it out of the log, because no replica could apply it.
 		c.Out.Error("ERR malformed transaction")
 	case operations.ReadsUsers(c.Spec) && n.usersLag(c):
 	case c.Spec.IsWrite() && command.CommandSize(c.Args) > maxCommandBytes:
@@ -245,15 +241,15 @@ func (n *Node) refuses(partition uint32, c *command.Call) bool {
 	return true
 }
 
-// propose gives writes that are under way to their replicas, in order. One that its
-// replica does not take, or that follows a refused one, is settled as not executed.
+// propose submits admitted writes to their replicas, in order. A write that its replica rejects, or that follows a
+// rejected write, has the outcome NotExecuted.
 func (n *Node) propose(writes []*replica.Request) {
 	for _, c := range n.refusals.admit(n.id, writes, n.queue) {
 		n.settle(c, replica.NotExecuted)
 	}
 }
 
-// queue gives a write to its replica, if that takes it.
+// submitToReplica submits a write to its local replica and reports whether it was accepted.
 func (n *Node) queue(c *replica.Request) bool {
 	r := n.replica(c.Partition)
 	return r != nil && r.Submit(c)

@@ -18,11 +18,11 @@ func inDatabase(database int, key string) string {
 	return string(ring.Spread.Stored(nil, database, []byte(key)))
 }
 
-// Databases are exchanged all the time, and whoever looks finds what one of them held, whole.
+// While databases are swapped continuously, a reader always sees the complete contents of one of them.
 func TestNobodySeesHalfOfTwoDatabasesExchanged(t *testing.T) {
 	t.Parallel()
 	seats := startSpreading(t, 3, 8, 3)
-	const keys = 5 // they lie in several partitions of database 0
+	const keys = 5 // spread over several partitions in database 0
 	var reads []string
 	for database := range 3 {
 		for k := range keys {
@@ -102,7 +102,7 @@ func TestWhatIsExchangedBehavesAsWritten(t *testing.T) {
 	require.Equal(t, "+OK\r\n", seats[0].do("SET", inDatabase(4, "k"), "free"), "nothing is locked")
 }
 
-// The node that leads an exchange ends in the middle of it: before the decision nothing has happened, after it all does.
+// The coordinator fails during a swap. Before the commit point the swap has no effect; after it, the swap is completed.
 func TestAnExchangeWhoseNodeIsGoneEnds(t *testing.T) {
 	t.Parallel()
 	for _, decided := range []bool{false, true} {

@@ -13,37 +13,37 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// clearingTime is for how long a node tries to clear away what is left of a transaction. Then others do it.
+// cleanupTimeout is how long a node tries to clean up after a transaction. After that, the partition leaders do it; see
+// txnRecovery.
 const clearingTime = 2 * time.Second
 
-// together leads a call whose keys lie in several partitions. What it does and why is told in
-// command/together.go:
+// txn coordinates a cross-partition transaction with two-phase commit. Package command describes the protocol.
 //
-//	begin ──> lock ──> act ──> decide ──> finish ──> the reply
-//	  ^        │        │        └──> settle, if nobody said what became of it
-//	  └────────┴────────┘ again, if others were in the way
+//	begin ──> lock ──> execute ──> commitPrimary ──> commitSecondaries ──> reply
+//	  ^        │          │          └──> resolve, if the outcome is unknown
+//	  └────────┴──────────┘ retry on conflict
 //
-// One step follows the other, each on the goroutine that has brought the last answer to the one before.
+// The steps are sequential. Each runs on the goroutine that delivered the last reply of the previous step.
 type together struct {
 	node     *Node
-	call     *command.Call // the client's, until it is answered
+	call     *command.Call // the client's call; valid until answered
 	answered bool
-	due      int64               // the deadline, less the time that long commands had taken when the call began; see deadline
+	due      int64               // the deadline minus the stall time elapsed at the start; see deadline
 	done     func()              // called when the client is answered
-	patient  bool                // ask for one lock after the other
-	scouted  bool                // see scout
-	views    int                 // how often it was tried without locks
-	tries    int                 // how often others were in the way
-	reached  [][]byte            // keys that a script needs without naming them, as far as they are known; nil: none
-	listed   map[string]struct{} // patterns whose keys are among them
+	patient  bool                // acquire locks one at a time, waiting for each
+	scouted  bool                // see dryRun
+	views    int                 // attempts made without locks
+	tries    int                 // attempts that ended in a conflict
+	reached  [][]byte            // keys that a script was found to need; nil if none
+	listed   map[string]struct{} // patterns already expanded into undeclaredKeys
 
-	inquiries command.Inquiries // that scripts have made
+	inquiries command.Inquiries // made by scripts
 
-	now    int64  // what the commands take for the time, and for their random number: a script that makes
-	random uint64 // names of keys out of them makes the same ones again
+	now    int64  // the time and the random seed are fixed across attempts, so that a script
+	random uint64 // that derives key names from them derives the same ones each time
 	id     []byte
 	plan   *command.Plan
-	lost   bool // a reply that the client should have
+	lost   bool // a partial reply that the client needs was lost
 
 	delay   capacity.Delay    // see withRoom
 	demands []capacity.Demand // reserved in the ledger
@@ -51,7 +51,7 @@ type together struct {
 	overdraws bool // it holds the node's overdraft
 }
 
-// startTogether starts such a call.
+// startTxn starts a cross-partition transaction for c.
 func (n *Node) startTogether(b *batch, c *command.Call, deadline int64) {
 	t := &together{node: n, call: c, due: deadline - n.stalls.elapsed(), done: func() {}}
 	if c.Spec.IsWrite() {
@@ -60,8 +60,9 @@ func (n *Node) startTogether(b *batch, c *command.Call, deadline int64) {
 	t.begin()
 }
 
-// reaching returns the call that takes the place of one that may need keys which it does not name: it runs where its keys are. If it needs others,
-// it has done nothing, and runs again where they are brought together.
+// wrapUndeclared returns the call to route in place of one that may access undeclared keys. It first runs on the
+// partition of its declared keys. If it needs other keys, that attempt has no effect, and it is rerun as a
+// cross-partition transaction.
 func (n *Node) reaching(c *command.Call, deadline int64) *command.Call {
 	first := c.NewPart(c.Args)
 	first.Client = c.Client
@@ -75,7 +76,7 @@ func (n *Node) reaching(c *command.Call, deadline int64) *command.Call {
 		}
 		t := &together{node: n, call: c, due: due, done: func() {}, reached: [][]byte{}}
 		if !c.Spec.AnyKey(c.Args, func([]byte) bool { return true }) {
-			t.reached = [][]byte{{}} // it has to begin somewhere
+			t.reached = [][]byte{{}} // a transaction needs at least one participant
 		}
 		t.begin()
 	}
@@ -99,7 +100,7 @@ func (t *together) begin() {
 	plan.Library, plan.Listed, plan.Inquiries = n.lendScripts, t.listed, &t.inquiries
 	if reads := t.call.ReadSet(); reads != nil && reads.Expect != nil && plan.Gathers() {
 		reads.Reset()
-		reads.Expect(t.reached) // a script that needs any other key makes the transaction begin again
+		reads.Expect(t.reached) // a script that needs any other key restarts the transaction
 	}
 	t.plan, t.id = plan, binary.LittleEndian.AppendUint64(nil, number)
 	t.allowShrinking()
@@ -121,13 +122,14 @@ func (t *together) begin() {
 		t.lockNext(places, nil)
 		return
 	}
-	// What locks must not be sent twice: the second one could come when all is over.
+	// Lock requests must not be resent: a duplicate could arrive after the transaction has ended.
 	t.all(places, t.deadline(), t.carry, func(at *command.Place) (*command.Spec, [][]byte) { return t.lockOf(at, true) }, func(replies [][]byte) {
 		t.locked(places, replies)
 	})
 }
 
-// allowance returns what the replies to the steps are charged to. After the answer the call belongs to its client again.
+// allowance returns the allowance that step replies are charged to, or nil once the call has been answered and returned
+// to its client.
 func (t *together) allowance() *command.Allowance {
 	if t.answered {
 		return nil
@@ -135,22 +137,22 @@ func (t *together) allowance() *command.Allowance {
 	return t.call.Allowance()
 }
 
-// carry is a carrier.
+// sendStep is a stepSender that charges the reply to the client's call.
 func (t *together) carry(partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func(reply []byte)) {
 	t.node.carryFor(t.allowance(), partition, spec, args, deadline, then)
 }
 
-// insist is a carrier; see Node.insist.
+// sendIdempotent is like sendStep, but retries; see Node.sendIdempotent.
 func (t *together) insist(partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func(reply []byte)) {
 	t.node.insistFor(t.allowance(), partition, spec, args, deadline, then)
 }
 
-// scout runs a script on what its keys hold, to find out which others it needs. That is quicker than to do so
-// when all are locked.
+// dryRun runs a script on unlocked copies of its keys to discover which other keys it needs. That is faster than
+// discovering them with locks held.
 func (t *together) scout() {
 	t.all(t.plan.Places, t.deadline(), t.carry, t.plan.Glance, func(replies [][]byte) {
 		for i, at := range t.plan.Places {
-			if !t.plan.Locked(at, replies[i]) { // it will show again
+			if !t.plan.Locked(at, replies[i]) { // the error will recur in the real attempt
 				t.begin()
 				return
 			}
@@ -166,11 +168,12 @@ func (t *together) scout() {
 	})
 }
 
-// compute calls Plan.Act and passes the result on. Commands that run on this node, such as scripts, may take long. They must
-// not block the shard or peer connection that delivered the last reply, and their time does not count towards deadlines.
+// compute executes the plan and passes the participants with writes to then. Commands that run on this node, such as
+// scripts, may be slow. They must not block the shard or peer connection that delivered the last reply, and their time
+// does not count towards deadlines.
 func (t *together) compute(then func(doers []*command.Place)) {
 	n := t.node
-	if !t.plan.RunsHere() || n.opts.Driver != nil { // simulated time stands still meanwhile
+	if !t.plan.RunsHere() || n.opts.Driver != nil { // simulated time does not advance meanwhile
 		then(t.plan.Act())
 		return
 	}
@@ -182,7 +185,8 @@ func (t *together) compute(then func(doers []*command.Place)) {
 	}()
 }
 
-// lacks tells whether a script needs keys that were not brought together. Then it begins again, with them.
+// retryIfIncomplete reports whether a script needed keys outside the plan. If so, it restarts the transaction with
+// those keys, or fails it if time has run out.
 func (t *together) lacks() bool {
 	if !t.plan.IsIncomplete() {
 		return false
@@ -199,7 +203,7 @@ func (t *together) lockOf(at *command.Place, hurried bool) (*command.Spec, [][]b
 	return t.plan.Lock(at, &command.Lock{ID: t.id, Hurried: hurried, Overdraws: t.overdraws, Node: string(t.node.id)})
 }
 
-// lockNext locks places in their order, waiting for each. replies are those so far.
+// lockNext locks the participants in order, waiting for each. replies holds the replies so far.
 func (t *together) lockNext(places []*command.Place, replies [][]byte) {
 	if len(replies) == len(places) {
 		t.act()
@@ -217,7 +221,7 @@ func (t *together) lockNext(places []*command.Place, replies [][]byte) {
 	})
 }
 
-// locked takes the answers of all places that were asked at once.
+// onLockReplies handles the replies to lock requests that were sent in parallel.
 func (t *together) locked(places []*command.Place, replies [][]byte) {
 	for i, at := range places {
 		if !t.plan.Locked(at, replies[i]) {
@@ -228,8 +232,8 @@ func (t *together) locked(places []*command.Place, replies [][]byte) {
 	t.act()
 }
 
-// giveBack unlocks places, some of which may be locked, because of an answer that was none to go on with.
-// Nothing has been changed, and with this ID nothing will be.
+// abort releases any locks on the participants after the failure reply why. Nothing has been written, and nothing will
+// be under this transaction ID.
 func (t *together) giveBack(places []*command.Place, why []byte) {
 	t.release(places)
 	switch {
@@ -257,25 +261,25 @@ func (t *together) fail(why []byte) {
 	}
 }
 
-// is tells whether a reply is an error of the kind that a message has.
+// isErrorKind reports whether reply is an error whose code is the first word of message.
 func is(reply []byte, message string) bool {
 	kind, _, _ := bytes.Cut([]byte(message), []byte(" "))
 	return len(reply) > len(kind)+1 && reply[0] == '-' && bytes.HasPrefix(reply[1:], kind) && (reply[1+len(kind)] == ' ' || reply[1+len(kind)] == '\r')
 }
 
-// again begins anew after a while.
+// retryWithBackoff restarts the transaction after a delay, or fails it if time has run out.
 func (t *together) again() {
 	n := t.node
 	if n.isStopping() || t.call.Client.HasLeft() || n.clock.Monotonic()+retryAfter.Nanoseconds() >= t.deadline() {
 		t.refuse(command.ClusterDown + " timed out locking keys across partitions: the command was not executed")
 		return
 	}
-	// A split is over in a millisecond or two, a backup holds writes for longer.
+	// Start with a short delay: a split takes a millisecond or two, while a backup pauses writes for longer.
 	n.afterFunc(min(retryAfter, time.Millisecond<<min(t.tries, 10)), t.begin)
 	t.tries++
 }
 
-// act does what is to be done, now that all is locked that has to be.
+// execute runs the commands once all required locks are held.
 func (t *together) act() {
 	if t.call.Spec.IsWrite() && !t.overdraws && t.plan.LacksMemory() {
 		t.awaitOverdraft()
@@ -284,7 +288,7 @@ func (t *together) act() {
 	t.compute(t.commit)
 }
 
-// commit has the partitions apply what was computed.
+// commit applies the computed writes to the participants.
 func (t *together) commit(doers []*command.Place) {
 	switch {
 	case t.plan.IsIncomplete():
@@ -300,7 +304,7 @@ func (t *together) commit(doers []*command.Place) {
 	}
 }
 
-// actIn has one partition do all there is to do. The others have only been looked at.
+// commitSingle commits a transaction that writes to only one partition. The others were only read.
 func (t *together) actIn(at *command.Place) {
 	spec, args := t.plan.Finish(at, t.id)
 	t.carry(at.Partition, spec, args, t.deadline(), func(reply []byte) {
@@ -308,7 +312,7 @@ func (t *together) actIn(at *command.Place) {
 		case t.plan.Done(at, reply):
 			t.succeed()
 			t.release(t.plan.Places)
-		case command.HasChanged(reply), is(reply, command.ErrHeld): // the lock was gone, or the partition has split since
+		case command.HasChanged(reply), is(reply, command.ErrHeld): // the lock was lost, or the partition has split
 			t.giveBack(t.plan.Places, []byte("-"+command.ErrGivenUp))
 		default:
 			t.answer(reply)
@@ -332,7 +336,8 @@ func (t *together) decide() {
 	})
 }
 
-// settle finds out what became of a decision, or sees to it that there will be none.
+// resolve asks the primary whether a commit with an unknown outcome took effect. If it did not, the primary records an
+// abort, so that it never will.
 func (t *together) settle(unknown []byte) {
 	deadline := t.deadline()
 	if t.isLate() {
@@ -356,7 +361,7 @@ func (t *together) settle(unknown []byte) {
 	})
 }
 
-// finish has the other partitions do their part of what is decided.
+// commitSecondaries applies a committed transaction to the remaining participants.
 func (t *together) finish() {
 	others, deadline := t.plan.Places[:len(t.plan.Places)-1], t.deadline()
 	if t.isLate() {
@@ -367,7 +372,7 @@ func (t *together) finish() {
 		for i, at := range others {
 			switch {
 			case t.plan.Done(at, replies[i]):
-			case command.HasChanged(replies[i]): // somebody else has had it do so
+			case command.HasChanged(replies[i]): // another node has already applied it
 				t.lost = t.lost || t.plan.IsMissed(at)
 			default:
 				t.lost, whole = t.lost || t.plan.IsMissed(at), false
@@ -384,8 +389,8 @@ func (t *together) finish() {
 	})
 }
 
-// lendScripts gives a store the scripts and libraries that this node knows: those of a partition that it leads, as
-// others may be a moment behind.
+// shareScripts makes this node's scripts and function libraries available to a store. It prefers a local leader as the
+// source, because followers may lag.
 func (n *Node) lendScripts(to *store.Store) {
 	all := n.allReplicas()
 	if len(all) == 0 {
@@ -410,7 +415,7 @@ func (t *together) isLate() bool {
 
 func (t *together) clearing() int64 { return t.node.clock.Monotonic() + clearingTime.Nanoseconds() }
 
-// release unlocks places. Nobody waits for it.
+// release unlocks the participants asynchronously.
 func (t *together) release(places []*command.Place) {
 	for _, at := range places {
 		if t.plan.IsDirect() && at == t.plan.Decider() {
@@ -421,7 +426,7 @@ func (t *together) release(places []*command.Place) {
 	}
 }
 
-// succeed answers what the commands have, and sends the messages of those that ran here.
+// succeed replies with the commands' result, and publishes the messages of commands that ran on this node.
 func (t *together) succeed() {
 	reply := t.plan.Reply()
 	if len(t.plan.Messages) == 0 {
@@ -439,7 +444,7 @@ func (t *together) succeed() {
 	}
 }
 
-// answer completes the client's call, once.
+// answer completes the client's call, unless it is already complete.
 func (t *together) answer(reply []byte) {
 	if !t.answered {
 		t.answered = true
@@ -457,7 +462,7 @@ func (t *together) refuse(message string) {
 	t.answer(r.Buf)
 }
 
-// all sends a command to each place, and calls then with their answers when all are there.
+// fanOut sends a command to each participant in parallel, and calls then with all replies.
 func (t *together) all(places []*command.Place, deadline int64, send carrier, order func(*command.Place) (*command.Spec, [][]byte), then func(replies [][]byte)) {
 	var mu sync.Mutex
 	replies, left := make([][]byte, len(places)), len(places)

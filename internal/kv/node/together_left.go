@@ -14,26 +14,25 @@ import (
 )
 
 const (
-	// lockPatience is for how long a transaction over several partitions is left to the node that leads it.
-	// Most take a few milliseconds; calls end after DefaultCallTimeout.
+	// abandonedTxnTimeout is how long a cross-partition transaction is left to its coordinator before it is considered
+	// abandoned. Most take a few milliseconds, and calls time out after DefaultCallTimeout.
 	lockPatience = 3 * time.Second
-	// lostPatience is the same when there is no connection to that node.
+	// disconnectedTxnTimeout replaces abandonedTxnTimeout if the coordinator is not connected.
 	lostPatience = 300 * time.Millisecond
-	// decisionMemory is for how long it is remembered how a transaction ended if nobody says that it can
-	// be forgotten.
+	// commitRecordTTL is how long a transaction's outcome is kept if it is never deleted explicitly.
 	decisionMemory = 24 * time.Hour
 )
 
-// unfinished is what there is to do about transactions over several partitions that somebody began: what
-// can be forgotten, and those whose node does not go on. Leaders see to those with a part in their partition.
+// txnRecovery is the state for deleting commit records and resolving abandoned cross-partition transactions. Each
+// leader resolves the transactions that left locks or commit records in its partition.
 type unfinished struct {
-	seen map[leftKey]int64 // since when there is something to see to, monotonic; keepHouse's
+	seen map[leftKey]int64 // monotonic time first seen; owned by housekeeping
 
 	mu      sync.Mutex
-	forgets map[forgetKey][][]byte // IDs; guarded by mu
+	forgets map[forgetKey][][]byte // transaction IDs; guarded by mu
 }
 
-// leftKey names a part of a transaction.
+// pendingTxnKey identifies a transaction's locks or commit record in one partition.
 type leftKey struct {
 	partition uint32
 	shelf     store.Shelf
@@ -45,7 +44,7 @@ type forgetKey struct {
 	how       string
 }
 
-// forget has a partition forget a decision with the next look after the house.
+// queueCleanup queues commit records for cleanup on the next housekeeping tick.
 func (u *unfinished) forget(partition uint32, how []byte, ids ...[]byte) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -56,7 +55,7 @@ func (u *unfinished) forget(partition uint32, how []byte, ids ...[]byte) {
 	u.forgets[k] = append(u.forgets[k], ids...)
 }
 
-// lookAfterTogether does what is to be done about such transactions.
+// recoverTxns sends the queued cleanups and resolves abandoned transactions.
 func (n *Node) lookAfterTogether(now int64) {
 	n.sendForgets(now)
 	seen := map[leftKey]int64{}
@@ -71,7 +70,7 @@ func (n *Node) lookAfterTogether(now int64) {
 				since = active
 			}
 			if active-since >= n.patienceWith(x.node).Nanoseconds() {
-				since = active // and again, if that does not help
+				since = active // retry after another timeout if this fails
 				x.end(n, now+clearingTime.Nanoseconds())
 			}
 			seen[x.leftKey] = since
@@ -92,11 +91,11 @@ func (n *Node) sendForgets(now int64) {
 		return len(a.how) - len(b.how)
 	}) {
 		spec, args := command.Forget([]byte(k.how), forgets[k])
-		n.insist(k.partition, spec, args, now+clearingTime.Nanoseconds(), func([]byte) {}) // else it is found later
+		n.insist(k.partition, spec, args, now+clearingTime.Nanoseconds(), func([]byte) {}) // on failure, a later pass finds the record
 	}
 }
 
-// patienceWith is for how long a transaction is left to the node that leads it; "" is any.
+// abandonTimeout returns how long a transaction is left to its coordinator node, which is "" if unknown.
 func (n *Node) patienceWith(node string) time.Duration {
 	if id := cluster.NodeID(node); id != "" && id != n.id && !n.transport.Linked(id) {
 		return lostPatience
@@ -104,18 +103,18 @@ func (n *Node) patienceWith(node string) time.Duration {
 	return lockPatience
 }
 
-// left is a part of a transaction that may be left over.
+// pendingTxn is a transaction's locks or commit record in one partition, possibly abandoned.
 type left struct {
 	leftKey
-	node     string   // that leads it; "": unknown
-	lock     [][]byte // the keys that are locked; nil: it is a decision
+	node     string   // the coordinator; "" if unknown
+	lock     [][]byte // nil for a commit record
 	decider  uint32
 	decision command.Decision
-	isOld    bool // the decision
+	isOld    bool // the commit record has outlived commitRecordTTL
 }
 
-// leftIn returns what transactions have left in the state of a replica. Decisions of before old, in
-// milliseconds since the Unix epoch, can go.
+// pendingTxns returns the locks and commit records in a replica. Records written before old, in Unix milliseconds, are
+// marked as expired.
 func leftIn(r *replica.Replica, old int64) (all []*left) {
 	st := r.Store()
 	st.RLock()
@@ -145,7 +144,7 @@ func leftIn(r *replica.Replica, old int64) (all []*left) {
 	return all
 }
 
-// end ends a transaction whose node does not.
+// resolve completes or aborts an abandoned transaction.
 func (x *left) end(n *Node, deadline int64) {
 	id := []byte(x.id)
 	switch {
@@ -156,7 +155,7 @@ func (x *left) end(n *Node, deadline int64) {
 	default:
 		spec, args := command.Settle(id)
 		n.insist(x.decider, spec, args, deadline, func(reply []byte) {
-			if string(reply) == ":0\r\n" { // else the leader of that partition sees to it
+			if string(reply) == ":0\r\n" { // aborted; if committed, the primary's leader rolls it forward
 				spec, args := command.Release(id, x.lock)
 				n.insist(x.partition, spec, args, deadline, func([]byte) {})
 			}
@@ -164,7 +163,7 @@ func (x *left) end(n *Node, deadline int64) {
 	}
 }
 
-// carryOut has the other partitions do what is decided.
+// rollForward applies a committed transaction to the remaining participants.
 func (x *left) carryOut(n *Node, deadline int64) {
 	orders := x.decision.Orders()
 	var mu sync.Mutex
@@ -184,7 +183,7 @@ func (x *left) carryOut(n *Node, deadline int64) {
 			mu.Lock()
 			defer mu.Unlock()
 			if len(reply) == 0 || reply[0] == '-' {
-				return // it is tried again
+				return // retried by a later pass
 			}
 			if open--; open == 0 {
 				n.together.forget(x.partition, command.KeepWord, []byte(x.id))

@@ -7,12 +7,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// maxListed is how many keys a command can bring together by a pattern: all are locked while it runs.
+// maxListed limits the undeclared or pattern-matched keys of a command, all of which are locked while it runs.
 const maxListed = 100_000
 
 var keysSpec = catalog.Commands.Lookup([]byte("keys"))
 
-// bring finds out what was lacking, and begins again with it.
+// addMissingKeys adds the keys that the last attempt lacked, and restarts the transaction.
 func (t *together) bring() {
 	if len(t.plan.Missing) > maxListed {
 		t.refuse(fmt.Sprintf("ERR the command accesses more than %d undeclared keys: use a single-partition database (SELECT 1)",
@@ -30,7 +30,8 @@ func (t *together) bring() {
 	})
 }
 
-// list finds the keys that match patterns. One that comes into being after that does so after the call.
+// expandPatterns adds the keys that match the patterns, and restarts the transaction. A key that is created later is
+// ordered after the transaction.
 func (t *together) list(patterns [][]byte) {
 	if len(patterns) == 0 {
 		t.begin()
@@ -58,5 +59,5 @@ func (t *together) list(patterns [][]byte) {
 		t.listed[string(pattern)] = struct{}{}
 		t.list(patterns[1:])
 	}
-	t.node.afterFunc(0, func() { t.node.Submit([]*command.Call{ask}) }) // it may look at a lot, and others need not wait for that
+	t.node.afterFunc(0, func() { t.node.Submit([]*command.Call{ask}) }) // KEYS may be slow, so do not block this goroutine
 }

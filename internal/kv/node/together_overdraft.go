@@ -18,7 +18,7 @@ type overdraft struct {
 	waiting []func() // oldest first
 }
 
-// acquire calls start, now or from a later release, when the caller has the permission.
+// acquire calls start once the caller holds the permission, either immediately or from a later release.
 func (o *overdraft) acquire(start func()) {
 	o.mu.Lock()
 	wasTaken := o.taken

@@ -12,7 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// submitCharged submits a call that cannot be repeated, for a client whose replies are charged to a budget.
+// submitCharged submits a call that cannot be retried, and charges its reply to b.
 func (s *seat) submitCharged(b *budget.Budget, args ...string) *command.Call {
 	account := new(command.Account)
 	account.Init(b, budget.Replies)
@@ -22,7 +22,7 @@ func (s *seat) submitCharged(b *budget.Budget, args ...string) *command.Call {
 	return call
 }
 
-// exhaustBudgets reserves far more than the budgets of the nodes have, until release is called.
+// exhaustBudgets overdraws the nodes' budgets until release is called.
 func exhaustBudgets(seats ...*seat) (release func()) {
 	holds := make([]budget.Hold, len(seats))
 	for i, s := range seats {

@@ -11,7 +11,7 @@ import (
 // Once a cross-partition transaction is decided, no participant can refuse its part. So the coordinator checks that all
 // parts fit, between preparing and deciding.
 
-// noKeys stands in for a partition without a replica on this node. Nothing changes it.
+// noKeys stands in for a partition without a replica on this node. It is never modified.
 var noKeys = store.New(0)
 
 // allowShrinking lets a script lock keys on a full node, where it may still delete. withRoom refuses it if it adds data.
@@ -26,7 +26,7 @@ func (t *together) allowShrinking() {
 	})
 }
 
-// withRoom calls commit when all participants have room for their parts, or aborts the transaction.
+// withCapacity calls commit once all participants have capacity for their writes, or aborts the transaction.
 func (t *together) withRoom(participants []*command.Place, commit func()) {
 	if t.call.Spec.Flags&command.DenyOOM == 0 {
 		commit()
@@ -41,7 +41,7 @@ func (t *together) withRoom(participants []*command.Place, commit func()) {
 		st.RLock()
 		growth := t.plan.Growth(at, st)
 		st.RUnlock()
-		if growth > 0 { // else the participant's own check is enough
+		if growth > 0 { // otherwise the participant's own check is enough
 			demands = append(demands, capacity.Demand{Partition: at.Partition, Growth: growth})
 		}
 	}
@@ -66,7 +66,7 @@ func (t *together) withRoom(participants []*command.Place, commit func()) {
 	}
 }
 
-// releaseRoom ends the reservation that withRoom made.
+// releaseCapacity releases the reservation made by withCapacity.
 func (t *together) releaseRoom() {
 	if t.demands != nil {
 		t.node.admission.ledger.Release(t.demands)

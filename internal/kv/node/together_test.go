@@ -17,7 +17,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// startSpreading starts a cluster whose nodes all know transactions over several partitions.
+// startTxnCluster starts a cluster that supports cross-partition transactions.
 func startSpreading(t testing.TB, nodes, partitions, rf int) []*seat {
 	seats := make([]*seat, nodes)
 	for i := range seats {
@@ -30,7 +30,7 @@ func startSpreading(t testing.TB, nodes, partitions, rf int) []*seat {
 	return seats
 }
 
-// locks returns how many keys are locked, on all copies.
+// lockCount returns the number of locked keys across all replicas.
 func locks(seats []*seat) (n int) {
 	for _, s := range seats {
 		for _, r := range s.node.allReplicas() {
@@ -45,7 +45,7 @@ func locks(seats []*seat) (n int) {
 
 func lines(reply string) string { return strings.TrimSpace(strings.ReplaceAll(reply, "\r\n", " ")) }
 
-// Keys a to d of these tests lie in four partitions.
+// In these tests, keys a to d belong to four partitions.
 func TestKeysOfSeveralPartitionsAreWrittenTogether(t *testing.T) {
 	t.Parallel()
 	seats := startSpreading(t, 3, 8, 3)
@@ -100,7 +100,7 @@ func TestWatchedKeysOfSeveralPartitionsStopATransaction(t *testing.T) {
 	require.Eventually(t, func() bool { return locks(seats) == 0 }, patience, retryAfter)
 }
 
-// Clients on all nodes move amounts between accounts in all partitions, and others see them all, while
+// Clients on all nodes transfer amounts between accounts in different partitions, and others check the total, while
 // leaders change.
 func TestTheSumOfAccountsInSeveralPartitionsNeverChanges(t *testing.T) {
 	t.Parallel()
@@ -154,7 +154,7 @@ func TestTheSumOfAccountsInSeveralPartitionsNeverChanges(t *testing.T) {
 	require.Eventually(t, func() bool { return locks(seats) == 0 }, patience, retryAfter)
 }
 
-// Writes of one client follow each other also where some of them take several steps.
+// A client's writes stay in order even if some are multi-step transactions.
 func TestWritesOfSeveralPartitionsAreNotOvertaken(t *testing.T) {
 	t.Parallel()
 	seats := startSpreading(t, 3, 8, 3)
@@ -186,7 +186,7 @@ func TestAnElementCanBeAwaitedAndGoToAnotherPartition(t *testing.T) {
 	require.Equal(t, "*1 $1 x", lines(seats[2].do("LRANGE", "b", "0", "-1")))
 }
 
-// The node that leads a transaction ends in the middle of it: its locks go, and nothing else has happened.
+// The coordinator fails before the commit. Its locks are released, and the transaction has no effect.
 func TestLocksOfANodeThatIsGoneGo(t *testing.T) {
 	t.Parallel()
 	seats := startSpreading(t, 3, 8, 3)
@@ -208,7 +208,7 @@ func TestLocksOfANodeThatIsGoneGo(t *testing.T) {
 	require.Equal(t, "-"+command.ErrGivenUp+"\r\n", seats[0].submitTo(plan.Decider().Partition, command.NewCall(spec, args, 2)), "it comes too late")
 }
 
-// submitTo has a partition execute a call.
+// submitTo executes a call on the given partition.
 func (s *seat) submitTo(partition uint32, c *command.Call) string {
 	s.node.route(&replica.Request{Call: c, Partition: partition, Deadline: s.node.clock.Monotonic() + patience.Nanoseconds()})
 	return string(c.Wait())

@@ -2,10 +2,12 @@ package node
 
 import "github.com/ringkv/ringkv/internal/kv/command"
 
-// maxViews is how often a call that only reads is tried without locks. Others may write its keys all the time.
+// maxOptimisticReads limits the lock-free attempts of a read-only transaction, which concurrent writes could otherwise
+// starve.
 const maxViews = 3
 
-// view reads all keys twice: if none has changed, what was read is of one moment.
+// readOptimistic reads all keys twice without locks. If none has changed in between, the values form a consistent
+// snapshot.
 func (t *together) view() {
 	places := t.plan.Places
 	t.all(places, t.deadline(), t.carry, t.plan.Ask, func(asked [][]byte) {

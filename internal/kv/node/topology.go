@@ -12,30 +12,28 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Topology is what clients of Redis Cluster are told: who is in the cluster and who
-// leads which slots. It never changes; another one takes its place. Where database 0 is whole, one node has
-// all of them.
+// Topology is the cluster layout shown to Redis Cluster clients: the nodes and the slots that each leads. It is
+// immutable. If database 0 is single-partition, one node has all slots.
 //
-// Nodes that have heard the same news give the same answer. There is no hole in it:
-// while a partition elects a leader, the last one is named or, if its node cannot be
-// reached, another replica's node. That one holds what clients send until there is a
-// leader. Many clients ask again only when they are answered, so one that was sent to
-// a node that is gone would go on asking it.
+// Nodes with the same leadership information report the same topology. Every slot has an owner: during an election it
+// is the last leader or, if that is unreachable, another replica's node, which queues commands until there is a leader.
+// Many clients refresh the topology only in response to a reply, so a client that was sent to a dead node would keep
+// retrying it.
 type Topology struct {
-	// Epoch rises with every change of a leader and of the map.
+	// Epoch increases with every leader or map change.
 	Epoch uint64
 	Nodes []Endpoint // sorted by ID
-	Self  int        // this node's place in Nodes
-	// Ranges are by rising slot and have no gap; neighbours have different
-	// leaders. It is empty while the node belongs to no cluster.
+	Self  int        // this node's index in Nodes
+	// Ranges is sorted by slot and has no gaps, and adjacent ranges have different leaders. It is empty until the node
+	// joins a cluster.
 	Ranges []SlotRange
 }
 
-// Endpoint is a node as clients reach it.
+// Endpoint holds a node's client-facing addresses.
 type Endpoint struct {
 	ID       cluster.NodeID
 	PeerPort int
-	// At is by audience. That of Inside is there always, others may be zero.
+	// At is indexed by audience. The Inside address is always set; others may be zero.
 	At [command.Audiences]Address
 }
 
@@ -45,8 +43,8 @@ type Address struct {
 	Port int
 }
 
-// For returns where clients of an audience reach the node. A node that does not serve
-// them is named by its other address, since naming none would be a hole in the map.
+// For returns the node's address for an audience. It falls back to the Inside address, because omitting the node would
+// leave slots without an owner.
 func (e *Endpoint) For(a command.Audience) Address {
 	if e.At[a].Port == 0 {
 		return e.At[command.Inside]
@@ -54,21 +52,20 @@ func (e *Endpoint) For(a command.Audience) Address {
 	return e.At[a]
 }
 
-// SlotRange is a run of slots with one leader.
+// SlotRange is a contiguous range of slots with one leader.
 type SlotRange struct {
 	First, Last uint16
-	Leader      int // its place in Topology.Nodes
+	Leader      int // index in Topology.Nodes
 }
 
-// builtTopology remembers what a Topology was made from.
+// builtTopology is a cached Topology with the inputs that it was built from.
 type builtTopology struct {
 	Topology
 	view    *view
 	changes uint64
 }
 
-// Topology returns what clients should believe now: the same pointer until
-// something has changed.
+// Topology returns the current topology. It returns the same pointer until something changes.
 func (n *Node) Topology() *Topology {
 	v := n.view.Load()
 	if v == nil {
@@ -85,8 +82,8 @@ func (n *Node) Topology() *Topology {
 	return &t.Topology
 }
 
-// buildTopology tells whether t holds until the map or a leader changes. It does not
-// while somebody stands in for a leader that cannot be reached.
+// buildTopology fills in t and reports whether it stays valid until the map or a leader changes. It does not if another
+// node stands in for an unreachable leader.
 func (n *Node) buildTopology(v *view, t *Topology) (lasting bool) {
 	lasting = true
 	t.Epoch = v.m.Revision
@@ -104,7 +101,7 @@ func (n *Node) buildTopology(v *view, t *Topology) (lasting bool) {
 			t.Nodes = append(t.Nodes, endpoint)
 		}
 	}
-	if t.Self < 0 { // it left the map, and serves until it ends
+	if t.Self < 0 { // removed from the map, but serving until it exits
 		t.Self = len(t.Nodes)
 		t.Nodes = append(t.Nodes, n.ownEndpoint())
 	}
@@ -126,9 +123,8 @@ func (n *Node) buildTopology(v *view, t *Topology) (lasting bool) {
 	return lasting
 }
 
-// shownLeader returns the place of the node that clients are told to ask for a
-// partition: its last known leader, else a replica that can be reached, else the node
-// that answers. isFirst tells whether it is the first choice.
+// advertisedLeader returns the index of the node that clients should use for a partition: the last known leader, else a
+// reachable replica, else this node. isFirst reports whether it is the first choice.
 func (n *Node) shownLeader(v *view, p uint32, places map[cluster.NodeID]int, self int) (place int, isFirst bool) {
 	var candidates []cluster.Replica
 	if int(p) < len(v.m.Initial) {
@@ -148,8 +144,7 @@ func (n *Node) shownLeader(v *view, p uint32, places map[cluster.NodeID]int, sel
 	return self, isFirst
 }
 
-// endpointOf returns where clients reach a member, or false if it serves no cluster
-// clients.
+// endpointOf returns a member's endpoint, or false if it serves no cluster clients.
 func endpointOf(m *cluster.Member) (Endpoint, bool) {
 	return endpoint(m.ID, m.PeerAddress, m.ClusterAddress, m.ClusterTLSAddress, m.OutsideAddress)
 }
@@ -163,7 +158,7 @@ func (n *Node) ownEndpoint() Endpoint {
 	return e
 }
 
-// endpoint makes one of addresses by audience, and tells whether there is that of Inside.
+// endpoint builds an Endpoint from addresses in audience order, and reports whether the Inside address is valid.
 func endpoint(id cluster.NodeID, peer string, addresses ...string) (e Endpoint, ok bool) {
 	e.ID, e.PeerPort = id, splitAddress(peer).Port
 	for a, address := range addresses {
@@ -172,7 +167,7 @@ func endpoint(id cluster.NodeID, peer string, addresses ...string) (e Endpoint, 
 	return e, e.At[command.Inside].Port != 0
 }
 
-// splitAddress returns zero for what is no address.
+// splitAddress parses host:port. It returns the zero Address if address is invalid.
 func splitAddress(address string) Address {
 	host, digits, err := net.SplitHostPort(address)
 	if err != nil || host == "" {
@@ -185,7 +180,7 @@ func splitAddress(address string) Address {
 	return Address{Host: host, Port: int(port)}
 }
 
-// clusterEndpoint returns where cluster clients reach a node, or false.
+// clusterEndpoint is like endpointOf for a node ID. It returns false for an unknown node.
 func (v *view) clusterEndpoint(id cluster.NodeID) (Endpoint, bool) {
 	m := v.m.Member(id)
 	if m == nil {
@@ -194,32 +189,31 @@ func (v *view) clusterEndpoint(id cluster.NodeID) (Endpoint, bool) {
 	return endpointOf(m)
 }
 
-// SlotHealth counts the slots by what is known of their leader.
+// SlotHealth counts slots by the state of their leader.
 type SlotHealth struct {
 	OK        int // with a leader
-	Suspected int // without one, for less time than a command waits
-	Failed    int // without one for longer
+	Suspected int // leaderless for less than the call timeout
+	Failed    int // leaderless for longer
 }
 
-// SlotHealth returns the health of all slots; none is counted before the node belongs
-// to a cluster.
+// SlotHealth returns the health of all slots. All counts are zero until the node joins a cluster.
 func (n *Node) SlotHealth() SlotHealth {
 	v := n.view.Load()
 	if v == nil {
 		return SlotHealth{}
 	}
 	missing, since := v.routing.leaderless()
-	missing = min(ring.Slots, missing*(ring.Slots/v.m.Partitions)) // of those that were split fewer
+	missing = min(ring.Slots, missing*(ring.Slots/v.m.Partitions)) // overestimates for split partitions
 	if since < n.callTimeout {
 		return SlotHealth{OK: ring.Slots - missing, Suspected: missing}
 	}
 	return SlotHealth{OK: ring.Slots - missing, Failed: missing}
 }
 
-// Link is a connection with a peer that is up.
+// Link is an established peer connection.
 type Link struct {
 	Peer        cluster.NodeID
-	Outgoing    bool // this node made it, and sends on it
+	Outgoing    bool // this node dialed it and sends on it
 	Since       time.Time
 	QueuedBytes int // waiting to be sent
 }

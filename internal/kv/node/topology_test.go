@@ -15,7 +15,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// requireWhole checks what clients depend on.
+// requireFullCoverage checks the invariants that clients rely on: merged ranges that cover all slots, and valid
+// addresses.
 func requireWhole(t *testing.T, topology *Topology) {
 	t.Helper()
 	next := 0
@@ -100,14 +101,14 @@ func TestClientsAreGivenTheAddressesOfTheirPort(t *testing.T) {
 	n.opts.ClusterTLSAddress, n.opts.OutsideAddress = "a:6390", "a.example.com:1"
 	m := n.view.Load().m.Clone()
 	for i := range m.Members {
-		if name := m.Members[i].Name; name != "c" { // which is an older one
+		if name := m.Members[i].Name; name != "c" { // c runs an older version
 			m.Members[i].ClusterTLSAddress, m.Members[i].OutsideAddress = name+":6390", name+".example.com:1"
 		}
 	}
 	n.view.Store(n.newView(m, n.view.Load()))
 	for term, want := range [][]string{
 		{"b:6380", "b:6390", "b.example.com:1"},
-		{"c:6380", "c:6380", "c:6380"}, // better than none
+		{"c:6380", "c:6380", "c:6380"}, // falls back to the Inside address
 	} {
 		require.True(t, n.view.Load().routing.learn(led(uint64(term+1), 1, longID(want[0][:1])), false))
 		topology := n.Topology()
@@ -173,7 +174,7 @@ func TestWhatWasLedIsRemembered(t *testing.T) {
 // longID returns an ID of the usual length.
 func longID(name string) cluster.NodeID { return cluster.NodeID(strings.Repeat(name, 40)) }
 
-// links are connections to all peers but those that are down.
+// fakeLinks is a transport that is connected to all peers except those in down.
 type links struct {
 	Transport
 	down []cluster.NodeID
@@ -181,7 +182,7 @@ type links struct {
 
 func (l *links) Linked(to cluster.NodeID) bool { return !slices.Contains(l.down, to) }
 
-// testNode is a node of a map of three members, a, b and c, that runs nothing. It is a.
+// newStubNode returns node a of a cluster with members a, b and c. It starts no goroutines.
 func testNode(partitions int) *Node {
 	n := &Node{callTimeout: 5 * time.Second, clock: clock{base: time.Now()}}
 	m := &cluster.Map{ClusterID: "x", Revision: 1, Partitions: partitions}

@@ -25,7 +25,7 @@ func (s *seat) call(spec *command.Spec, args [][]byte) string {
 	return string(c.Wait())
 }
 
-// watch does what WATCH does. It tries again while there is no leader.
+// watch runs WATCH on the keys and returns their tokens.
 func (s *seat) watch(keys ...string) []command.Watched {
 	args := [][]byte{[]byte("ringkv.watch")}
 	for _, k := range keys {
@@ -41,7 +41,7 @@ func (s *seat) watch(keys ...string) []command.Watched {
 	return out
 }
 
-// exec executes lines of words as a transaction.
+// exec executes space-separated command lines as a transaction.
 func (s *seat) exec(watched []command.Watched, lines ...string) string {
 	tx := new(command.Transaction)
 	for _, line := range lines {
@@ -61,15 +61,15 @@ func number(t *testing.T, reply string) int {
 	return n
 }
 
-// handOvers make leaders change until they are ended.
+// leaderChurn transfers leaderships continuously until end is called.
 type handOvers struct {
 	begun time.Time
-	n     atomic.Int64 // how often that was tried with success
+	n     atomic.Int64 // number of transfers started
 	end   func()
 }
 
-// goOn tells whether there is to be more: for some seconds, and until leaders have
-// changed at all.
+// shouldContinue reports whether the test should keep running: for a few seconds, and until at least one transfer has
+// started.
 func (h *handOvers) goOn() bool {
 	d := time.Since(h.begun)
 	return d < 4*time.Second || h.n.Load() == 0 && d < patience
@@ -102,9 +102,8 @@ func handOverOften(seats []*seat, partitions uint32) *handOvers {
 	return h
 }
 
-// Clients on all nodes move amounts between two accounts, count by compare and
-// swap, and look, while leaders change. A transaction that was not confirmed may
-// have happened; nothing else may be off.
+// Clients on all nodes transfer amounts between two accounts, increment a counter with compare-and-swap, and read,
+// while leaders change. The only uncertainty allowed is whether an unacknowledged transaction was applied.
 func TestTransactionsAreAtomicWhileLeadersChange(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 3, 2, 3)
@@ -182,7 +181,7 @@ func TestATransactionAcrossHashTagsDoesNothing(t *testing.T) {
 	require.Equal(t, "*2\r\n$-1\r\n$-1\r\n", seats[2].do("MGET", "a", "b"))
 }
 
-// What WATCH has seen holds on a replica that was made from a snapshot, too.
+// WATCH tokens stay valid on a replica that was recovered from a snapshot.
 func TestWatchHoldsAcrossASnapshotAndARestart(t *testing.T) {
 	t.Parallel()
 	seats := []*seat{newSeat(t, "n1"), newSeat(t, "n2"), newSeat(t, "n3")}

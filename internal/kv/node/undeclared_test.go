@@ -126,7 +126,7 @@ func TestARetriedTransactionDoesNotSeeExpiredKeys(t *testing.T) {
 	require.Equal(t, ":0\r\n", string(c.Wait()))
 }
 
-// A partition that has just split refuses the steps of a transaction that was planned before.
+// A partition that has just split rejects the steps of a transaction that was planned earlier.
 func TestCrossPartitionReadsRetryWhenAPartitionRefusesThem(t *testing.T) {
 	t.Parallel()
 	s := startSpreading(t, 1, 4, 1)[0]

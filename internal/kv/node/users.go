@@ -21,39 +21,38 @@ var (
 	_ cluster.UserAdmin = (*Node)(nil)
 )
 
-// Who may use the cluster is a document that partition 0 keeps beside its keys. Every node has
-// the newest one that it has heard of in force, and on its volume, so that it knows the users
-// after a restart with nobody else there:
+// The user list is a document stored in partition 0 alongside its keys. Every node applies the newest version that it
+// has received and saves it to its volume, so that it can authenticate clients after a restart without reaching any
+// peer:
 //
-//	changeUsers ── SET ──> partition 0 ──> its leader ── spreadUsers ──> every linked node
-//	     │                                     │   <── the revision in force there ──┘
-//	     └────── GET: answered when all linked nodes have confirmed ──┘
+//	ChangeUsers ── SET ──> partition 0 ──> its leader ── broadcastUsers ──> every connected node
+//	     │                                     │   <──── applied revision ────┘
+//	     └────── GET: answered once all connected nodes have confirmed ──┘
 //
-// So when a change is acknowledged no node that is connected goes by the users of before. One
-// that is cut off learns them as soon as it is linked again; until then it goes by those it
-// has, for what it still can serve.
+// Once a change is acknowledged, no connected node uses the old list. A disconnected node receives the new list when it
+// reconnects. Until then it uses the old one for whatever it can still serve.
 
-// usersFile has the document that is in force.
+// usersFile holds the applied user list.
 const usersFile = "access.json"
 
-// users is what a node knows of who may use the cluster.
+// users is the node's copy of the user list and its synchronization state.
 type users struct {
 	inForce atomic.Pointer[access.Users]
 	peers   atomic.Pointer[[]cluster.NodeID] // the other nodes, sorted
-	heard   atomic.Int64                     // monotonic, when partition 0's leader last said which users are the newest
+	heard   atomic.Int64                     // monotonic time of the last update from partition 0's leader
 
-	// turn is held while the users change, so that all hear of the changes in their order.
+	// applyMu is held while a user list is applied, so that listeners see changes in order.
 	turn      sync.Mutex
-	listeners []func(*access.Users) // guarded by turn
+	listeners []func(*access.Users) // guarded by applyMu
 
-	// These belong to keepHouse.
+	// The following fields are owned by housekeeping.
 
-	// document is what the users in force were read from; nil for none. It is passed on as it
-	// is: it may have more in it than this build knows.
+	// document is the encoded form of the applied list, or nil. It is passed on verbatim, because it may have fields
+	// that this version does not know.
 	document   []byte
-	unsaved    bool   // it is not on the volume yet
-	unreadable []byte // the last document that this build cannot read
-	restored   int64  // monotonic, when a lost document was last put back
+	unsaved    bool   // document has not been written to the volume yet
+	unreadable []byte // the last document that this version could not decode
+	restored   int64  // monotonic time of the last restoreUsers attempt
 
 	spread usersSpread
 }
@@ -73,7 +72,7 @@ func (n *Node) OnUsers(f func(*access.Users)) {
 	n.users.listeners = append(n.users.listeners, f)
 }
 
-// useUsers brings users into force.
+// applyUsers installs a user list, unless it is older than the current one.
 func (n *Node) useUsers(next *access.Users) {
 	u := &n.users
 	u.turn.Lock()
@@ -90,8 +89,8 @@ func (n *Node) useUsers(next *access.Users) {
 	}
 }
 
-// loadUsers brings the users on the volume into force. When they cannot be read, nobody is let
-// in until another node tells them.
+// loadUsers applies the user list saved on the volume. If it is unreadable, logins are rejected until a peer sends the
+// list.
 func (n *Node) loadUsers() {
 	first := access.Open()
 	if n.opts.RequireLogin {
@@ -116,19 +115,18 @@ func (n *Node) loadUsers() {
 	n.users.document = document
 }
 
-// expectUsers lets nobody in who would get in only because this node has not heard of the
-// users yet that the map speaks of.
+// expectUsers rejects logins if the map says that the cluster has users and this node has not received them yet.
 func (n *Node) expectUsers(m *cluster.Map) {
 	if m.HasUsers && n.Users() == access.Open() {
 		n.useUsers(access.Closed())
 	}
 }
 
-// waitsForUsers tells whether nobody is let in because the users are not known yet.
+// waitsForUsers reports whether logins are rejected because the user list has not arrived.
 func (n *Node) waitsForUsers() bool { return n.Users() == access.Closed() }
 
-// keepUsers has the newest users in force and on the volume, here and, if this node leads
-// partition 0, elsewhere.
+// syncUsers applies and saves the newest user list. If this node leads partition 0, it also sends the list to its
+// peers.
 func (n *Node) keepUsers(now int64) {
 	questions := n.users.spread.takeQuestions()
 	for _, q := range questions {
@@ -150,9 +148,8 @@ func (n *Node) keepUsers(now int64) {
 	}
 }
 
-// learnUsers brings a document of partition 0 into force, unless it is an older one. Two of one
-// revision differ only if one of them was lost with the majority that had it; then the one that
-// the leader has counts.
+// applyUsersDocument applies a user list from partition 0, unless it is older than the current one. Two lists with the
+// same revision differ only if one was lost along with the majority that stored it; the leader's list then wins.
 func (n *Node) learnUsers(document []byte) {
 	if len(n.users.unreadable) > 0 && bytes.Equal(document, n.users.unreadable) {
 		return
@@ -170,8 +167,7 @@ func (n *Node) learnUsers(document []byte) {
 	}
 }
 
-// storedUsers brings into force what this node's copy of partition 0 has, and returns its
-// revision.
+// applyStoredUsers applies the user list in the local replica of partition 0, and returns its revision.
 func (n *Node) storedUsers() uint64 {
 	r := n.replica(operations.UsersPartition)
 	if r == nil {
@@ -187,8 +183,8 @@ func (n *Node) storedUsers() uint64 {
 	return revision
 }
 
-// saveUsers writes the users to the volume. When that fails they are in force all the same: a
-// full disk must not keep somebody in who was thrown out. It is tried again.
+// saveUsers writes the user list to the volume. If that fails, it is retried later and the list stays applied: a full
+// disk must not preserve a revoked user's access.
 func (n *Node) saveUsers() {
 	if !n.users.unsaved {
 		return
@@ -200,8 +196,8 @@ func (n *Node) saveUsers() {
 	n.users.unsaved = false
 }
 
-// restoreUsers puts the users in force back into partition 0, if that has an older document:
-// it was made anew from a copy that was behind, because a majority was lost.
+// restoreUsers writes the applied user list back to partition 0 if that has an older one, as happens when the partition
+// is rebuilt from a stale replica after losing its majority.
 func (n *Node) restoreUsers(stored uint64, now int64) {
 	have := n.Users()
 	if stored >= have.Revision() || now-n.users.restored < usersPause.Nanoseconds() {

@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// changeUsersTimeout is how long a change may take for whom names no time: some elections.
+	// changeUsersTimeout is the timeout for a change without a deadline. It allows for several elections.
 	changeUsersTimeout = 10 * time.Second
-	// usersRetry is the pause before it is asked again whether users are in force.
+	// usersRetry is the interval for polling whether a change has been applied.
 	usersRetry = 10 * time.Millisecond
 )
 
@@ -29,7 +29,7 @@ func (n *Node) ChangeUsers(ctx context.Context, c cluster.ChangeUsers) (*cluster
 	done := make(chan outcome, 1)
 	limit := changeUsersTimeout
 	if deadline, ok := ctx.Deadline(); ok {
-		limit = time.Until(deadline) * 9 / 10 // what it waited for is worth more than that ctx ended
+		limit = time.Until(deadline) * 9 / 10 // expire first, to return a more useful error than ctx.Err
 	}
 	n.StartChangeUsers(c, limit, func(status *cluster.UsersStatus, err error) { done <- outcome{status, err} })
 	select {
@@ -40,11 +40,11 @@ func (n *Node) ChangeUsers(ctx context.Context, c cluster.ChangeUsers) (*cluster
 	}
 }
 
-// errUsersUnknown is the error for a change that somebody else's may have hidden, or that nobody
-// waited for.
+// errUsersUnknown is returned when the outcome of a change is hidden by a concurrent change, or the wait for it ended
+// early.
 var errUsersUnknown = errors.New("the users may or may not have been changed: check them before you retry")
 
-// StartChangeUsers is ChangeUsers for who does not wait: done is called once, on any goroutine.
+// StartChangeUsers is the asynchronous form of ChangeUsers. done is called once, on any goroutine.
 func (n *Node) StartChangeUsers(c cluster.ChangeUsers, limit time.Duration, done func(*cluster.UsersStatus, error)) {
 	u := &usersChange{node: n, change: c, deadline: n.clock.Monotonic() + limit.Nanoseconds(), done: done}
 	v := n.view.Load()
@@ -59,7 +59,7 @@ func (n *Node) StartChangeUsers(c cluster.ChangeUsers, limit time.Duration, done
 		}
 	}
 	if spec, _ := operations.GetUsers(0); v.m.Format() < spec.Format {
-		// Nobody can have changed them yet, and nobody can now.
+		// The cluster does not support users yet, so the list is still the initial one and cannot be changed.
 		first := n.firstUsers()
 		next, err := first.Apply(c)
 		if err == nil && next != first {
@@ -75,7 +75,7 @@ func (n *Node) StartChangeUsers(c cluster.ChangeUsers, limit time.Duration, done
 	u.look()
 }
 
-// firstUsers returns what holds before the first change.
+// initialUsers returns the user list in effect before the first change.
 func (n *Node) firstUsers() *access.Users {
 	if n.opts.RequireLogin {
 		return access.Closed()
@@ -83,7 +83,7 @@ func (n *Node) firstUsers() *access.Users {
 	return access.Open()
 }
 
-// usersTooNew says who keeps a cluster from having users.
+// usersUnsupportedError returns an error that names the components which do not support users yet.
 func (n *Node) usersTooNew(m *cluster.Map, format int) error {
 	var old []string
 	for _, member := range m.Members {
@@ -99,29 +99,28 @@ func (n *Node) usersTooNew(m *cluster.Map, format int) error {
 		"them: upgrade " + strings.Join(old, ", ") + " first")
 }
 
-// notYet is an error for what the cluster cannot do before something has changed.
+// preconditionError reports an operation that the cluster cannot perform in its current state.
 type notYet string
 
 // Error implements error.
 func (e notYet) Error() string { return string(e) }
 
-// Unwrap makes it a cluster.ErrConflict.
+// Unwrap returns cluster.ErrConflict.
 func (notYet) Unwrap() error { return cluster.ErrConflict }
 
-// usersChange is a change on its way: it reads the newest users, applies the change, puts the
-// result in their place, and reads again, which is answered when all nodes go by it.
+// usersChange is a change in progress. It reads the current list, applies the change, writes the result with
+// compare-and-swap, and reads again. That read succeeds once all connected nodes have applied the list.
 type usersChange struct {
 	node     *Node
 	change   cluster.ChangeUsers
 	deadline int64 // monotonic
 	done     func(*cluster.UsersStatus, error)
 
-	made *access.Users // what was put in their place, if it is not certain that it is not there
-	sure bool          // it was there
+	made *access.Users // the list that was written; nil if the write certainly failed
+	sure bool          // the write is known to have succeeded
 }
 
-// ask executes a command. What follows runs on a goroutine of its own, since a reply can come
-// from one that holds locks.
+// submit executes a command and calls then on a new goroutine, because the one that delivers the reply may hold locks.
 func (u *usersChange) ask(spec *command.Spec, args [][]byte, then func(reply string)) {
 	call := command.NewCall(spec, args, 2)
 	call.OnComplete = func(c *command.Call) {
@@ -136,7 +135,7 @@ func (u *usersChange) look() {
 	u.ask(spec, args, u.saw)
 }
 
-// saw goes on with the newest users.
+// onRead continues the change with the current user list.
 func (u *usersChange) saw(reply string) {
 	if problem, failed := strings.CutPrefix(reply, "-"); failed {
 		u.lookAgain(strings.TrimSpace(problem))
@@ -164,7 +163,7 @@ func (u *usersChange) saw(reply string) {
 	}
 }
 
-// settled ends the change if its outcome shows in the newest users.
+// finishIfDecided completes the change if the current list reveals its outcome, and reports whether it did.
 func (u *usersChange) settled(now *access.Users) bool {
 	switch {
 	case u.sure && now.Revision() >= u.made.Revision(), string(now.Encode()) == string(u.made.Encode()):
@@ -177,7 +176,7 @@ func (u *usersChange) settled(now *access.Users) bool {
 	case now.Revision() > u.made.Revision():
 		u.done(nil, errUsersUnknown)
 	default:
-		return false // it is not there: another one is, or it makes the same again
+		return false // not written, so apply the change again
 	}
 	return true
 }
@@ -190,7 +189,7 @@ func (u *usersChange) set(now, next *access.Users) {
 		case reply == ":1\r\n":
 			u.sure = true
 		case reply == ":0\r\n":
-			u.made = nil // somebody else was faster
+			u.made = nil // lost to a concurrent change
 		case !strings.HasPrefix(reply, "-"+command.UnknownResult):
 			u.made = nil
 			u.lookAgain(strings.TrimSpace(reply[1:]))
@@ -200,7 +199,7 @@ func (u *usersChange) set(now, next *access.Users) {
 	})
 }
 
-// lookAgain goes on after a pause, or ends the change when its time is over.
+// retry reads the list again after a delay, or fails the change if its deadline has passed.
 func (u *usersChange) lookAgain(why string) {
 	n := u.node
 	if n.isStopping() || n.clock.Monotonic() >= u.deadline {

@@ -14,45 +14,44 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/transport"
 )
 
-// The leader of partition 0 tells all nodes which users are the newest, by a request that is for
-// the node itself and for no partition:
+// The leader of partition 0 sends the current user list to all nodes, in a request that is addressed to the node rather
+// than to a partition:
 //
 //	RINGKV.USERS.NEWS revision [document]
 //
-// The document is there unless the node has confirmed it already. The reply is the revision that
-// is in force there. Builds that know no users answer that they did not execute it.
+// The document is omitted if the node has already confirmed it. The reply is the revision that the node has applied.
+// Versions without users reply that the request was not executed.
 const usersNews = "RINGKV.USERS.NEWS"
 
 const (
-	// usersInterval is how often a node hears that its users still are the newest.
+	// usersInterval is how often the leader reconfirms an unchanged user list.
 	usersInterval = 5 * time.Second
-	// usersPause is how long the leader waits for an answer, and before it asks one again that
-	// did not take the users.
+	// usersReplyTimeout is how long the leader waits before resending an unconfirmed update.
 	usersPause = time.Second
 )
 
-// usersSpread is what the leader of partition 0 knows of the others, and what others have asked.
+// usersSync holds the leader's per-peer state and the updates that this node has received.
 type usersSpread struct {
 	mu        sync.Mutex
-	told      map[cluster.NodeID]*told // guarded by mu; without those that are not linked
-	questions []usersQuestion          // guarded by mu; for keepHouse
+	told      map[cluster.NodeID]*told // connected peers only; guarded by mu
+	questions []usersQuestion          // to be processed by housekeeping; guarded by mu
 }
 
-// told is what another node was told last.
+// usersPeer is the leader's record of the last update sent to a peer.
 type told struct {
-	request         uint64 // ID of the last one
-	sent, confirmed uint64 // the revision that it was sent, and that is in force there
-	next            int64  // monotonic, when to tell it again
+	request         uint64 // ID of the last request
+	sent, confirmed uint64 // the revision sent, and the revision that the peer has applied
+	next            int64  // monotonic time of the next update
 }
 
-// usersQuestion is a request of the leader of partition 0.
+// usersUpdate is an update received from the leader of partition 0.
 type usersQuestion struct {
 	from     cluster.NodeID
 	id       uint64
-	document []byte // empty: it is known that this node has it
+	document []byte // empty if this node has already confirmed it
 }
 
-// hearUsers takes a request that is about the users, and tells whether it is one.
+// handleUsersRequest queues a user list update. It returns false for any other request.
 func (n *Node) hearUsers(from cluster.NodeID, req *transport.ForwardRequest) bool {
 	if len(req.Args) < 2 || string(req.Args[0]) != usersNews {
 		return false
@@ -83,7 +82,7 @@ func (n *Node) answerUsers(q usersQuestion) {
 	})
 }
 
-// spreadUsers tells all linked nodes which users are the newest, unless they have confirmed it.
+// broadcastUsers sends the current revision to each connected peer that is due for an update.
 func (n *Node) spreadUsers(now int64) {
 	revision := n.Users().Revision()
 	if revision == 0 {
@@ -112,12 +111,12 @@ func (n *Node) spreadUsers(now int64) {
 		if behind {
 			args = append(args, n.users.document)
 		}
-		// One that does not leave is sent again.
+		// A failed send is retried after usersReplyTimeout.
 		_ = n.transport.SendForward(id, &transport.ForwardRequest{ID: request, Proto: 2, TimeoutMs: uint32(usersPause.Milliseconds()), Args: args})
 	}
 }
 
-// heardOfUsers takes the reply to what spreadUsers sent, and tells whether it is one.
+// handleUsersReply handles the reply to a user list update. It returns false for any other reply.
 func (n *Node) heardOfUsers(from cluster.NodeID, reply *transport.ForwardReply) bool {
 	s := &n.users.spread
 	s.mu.Lock()
@@ -126,7 +125,7 @@ func (n *Node) heardOfUsers(from cluster.NodeID, reply *transport.ForwardReply) 
 	if t == nil || t.request != reply.ID {
 		return false
 	}
-	// An earlier build did not execute it, and is asked again after the pause.
+	// An older version does not execute the request, and is asked again after usersReplyTimeout.
 	if revision, err := strconv.ParseUint(string(reply.Reply), 10, 64); err == nil && reply.Status == transport.ForwardOK {
 		t.confirmed = revision
 		if revision >= t.sent {
@@ -136,16 +135,16 @@ func (n *Node) heardOfUsers(from cluster.NodeID, reply *transport.ForwardReply) 
 	return true
 }
 
-// forgetTold forgets what a node has confirmed whose link broke: another process may answer next.
+// forgetPeer discards the confirmation of a disconnected peer, which may restart before it reconnects.
 func (s *usersSpread) forgetTold(id cluster.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.told, id)
 }
 
-// usersLag tells whether the newest users are not in force on all linked nodes yet, and makes the
-// reply that names those. If they are, the call asks for that revision from now on. Whoever
-// answers it leads partition 0 also after this look.
+// rejectIfUsersLag reports whether any connected node has yet to apply the newest user list, and if so sets an error
+// reply that names those nodes. Otherwise it pins the call to that revision. The node that answers the call still leads
+// partition 0 after this check.
 func (n *Node) usersLag(c *command.Call) bool {
 	st := n.replica(operations.UsersPartition).Store()
 	st.RLock()
@@ -161,8 +160,7 @@ func (n *Node) usersLag(c *command.Call) bool {
 	return true
 }
 
-// withoutUsers returns the names of the linked nodes that do not go by a revision, this one
-// included.
+// nodesBehindUsers returns the names of the connected nodes, including this one, that have not applied a revision.
 func (n *Node) withoutUsers(revision uint64) (names []string) {
 	if n.Users().Revision() != revision {
 		names = append(names, n.opts.Name)
@@ -187,7 +185,7 @@ func (n *Node) withoutUsers(revision uint64) (names []string) {
 	return names
 }
 
-// nameOf returns the name of a node for people.
+// nameOf returns the display name of a node.
 func (n *Node) nameOf(id cluster.NodeID) string {
 	if m := n.view.Load().m.Member(id); m != nil {
 		return m.Name

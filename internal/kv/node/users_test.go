@@ -14,7 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/operations"
 )
 
-// startClusterWithFormat is startCluster for one whose members can all read a format.
+// startClusterWithFormat is like startCluster, with the given batch format.
 func startClusterWithFormat(t *testing.T, nodes, format int) ([]*seat, *cluster.Map) {
 	seats := make([]*seat, nodes)
 	for i := range seats {
@@ -47,7 +47,7 @@ func (s *seat) letsIn(name, password string) bool {
 
 func TestAChangeOfUsersIsInForceEverywhereWhenItIsAcknowledged(t *testing.T) {
 	t.Parallel()
-	seats, _ := startClusterWithFormat(t, 4, 2) // the last one has no copy of partition 0
+	seats, _ := startClusterWithFormat(t, 4, 2) // the last node has no replica of partition 0
 	heard := make([]uint64, len(seats))
 	for i, s := range seats {
 		require.Equal(t, access.Open(), s.node.Users())
@@ -132,7 +132,7 @@ func TestANodeThatWasAwayLearnsTheUsersAndThenCounts(t *testing.T) {
 	require.Eventually(t, func() bool { return !away.letsIn("ann", "secret-of-ann") }, patience, time.Millisecond)
 }
 
-// TestANewNodeLetsNobodyInBeforeItKnowsTheUsers: the map tells it that there are some.
+// The map tells the new node that the cluster has users.
 func TestANewNodeLetsNobodyInBeforeItKnowsTheUsers(t *testing.T) {
 	t.Parallel()
 	seats, m := startClusterWithFormat(t, 1, 2)
@@ -186,13 +186,12 @@ func TestUsersWaitForMembersThatCannotReadThem(t *testing.T) {
 	publish(t, m, seats...)
 	seats[0].changeUsers(setUser("ann", "on"))
 	m = m.Clone()
-	m.Revision, m.BatchFormat = 4, 0 // a coordinator of an earlier build knows no formats
+	m.Revision, m.BatchFormat = 4, 0 // an older coordinator omits the format
 	publish(t, m, seats...)
 	seats[0].changeUsers(setUser("bob", "on"))
 }
 
-// TestLostUsersArePutBack: when a majority was lost, the copy that is left may have older ones
-// than those in force.
+// After a majority is lost, the surviving replica may have an older user list than the one that the nodes have applied.
 func TestLostUsersArePutBack(t *testing.T) {
 	t.Parallel()
 	seats, _ := startClusterWithFormat(t, 1, 2)

@@ -15,7 +15,7 @@ const (
 	maxSegmentBytes = 64 << 20
 )
 
-// segmentBytes returns the size of new log segments on the volume with a directory.
+// segmentBytes returns the size of new log segments on the volume that holds dir.
 func segmentBytes(fs vfs.FS, dir string) int64 {
 	u, err := fs.Usage(dir)
 	if err != nil || u.Total == 0 {
@@ -47,7 +47,7 @@ func (v *volume) logLimitReached() bool { return v.limit.Reached(v.log.Appended(
 func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint32) {
 	s, err := v.log.Space()
 	if err != nil || s.Total == 0 {
-		// The log reports the error, and notices by itself when it has no room.
+		// The log reports the error and detects a full volume by itself.
 		v.ledger.SetDisk(capacity.Disk{Tight: v.log.Full()})
 		v.limit.Update(now, capacity.LogState{})
 		return v.log.Full(), nil
@@ -78,7 +78,7 @@ func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint
 	found := false
 	for _, r := range replicas {
 		if r.Data >= s.Free {
-			continue // its snapshot would fail, and take the last room from the log meanwhile
+			continue // its snapshot would fail after using up the log's remaining space
 		}
 		if holds && r.Partition == oldest {
 			compact = append(compact, oldest)

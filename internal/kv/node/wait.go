@@ -10,21 +10,21 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// Calls that may wait for elements, such as BLPOP, wait at the leader of their partition (see
-// replica/waiters.go). The node of the client sees them through:
+// Blocking commands such as BLPOP wait on the leader of their partition (see package replica). The client's node drives
+// them:
 //
-//	startWait ──> ask ── the leader ──> it has something ──> the reply
-//	               │          └───────> Waiting: the client is blocked
-//	               └── no leader, another one, or a connection that broke: ask again
+//	startBlocking ──> sendUnordered ── leader ──> an element is available ──> reply
+//	                        │            └──────> Waiting: the client is blocked
+//	                        └── no leader, a new leader or a broken connection: send again
 //
-// They are under way for as long as they like, so they are not in the order of writes that waiting
-// keeps: their clients send nothing else meanwhile.
+// They can stay in flight indefinitely, so they bypass writeOrder. That is safe because a blocked client sends no other
+// commands.
 
-// startWait starts a call that may wait for elements.
+// startBlocking starts a blocking command.
 func (n *Node) startWait(v *view, c *command.Call) {
-	// What makes no sense is refused at once, as Redis does, whatever the keys hold.
+	// As in Redis, invalid arguments are rejected immediately, whatever the keys contain.
 	now := n.clock.WallMillis()
-	if c.Spec.Awaits != store.Stream { // those make sense, else they would not wait
+	if c.Spec.Awaits != store.Stream { // a stream command only blocks if its arguments are valid
 		n.nowhere.Read(c, emptyStore, now, 0, 1, ring.Spread)
 		if c.Out.IsError() {
 			c.Finish()
@@ -35,12 +35,13 @@ func (n *Node) startWait(v *view, c *command.Call) {
 	n.spreadWait(v, c, now, after(n.clock.Monotonic(), c.Spec.Wait(c.Args)))
 }
 
-// spreadWait starts a call whose client began to wait at a wall time, until a monotonic time, where its keys are.
+// routeBlocking starts a blocking command on the partitions of its keys. start is the wall time at which the client
+// blocked, and until is the monotonic time at which it times out.
 func (n *Node) spreadWait(v *view, c *command.Call, began, until int64) {
 	keys := c.Spec.KeyArgs(c.Args)
 	slot := v.router.Slot(c.Args[keys[0].Index])
 	partition, together := v.router.Partition(slot), true
-	alike := len(c.Spec.KeySpecs) == 1 // it takes from one of them
+	alike := len(c.Spec.KeySpecs) == 1 // it pops from any one of its keys
 	for _, k := range keys[1:] {
 		s := v.router.Slot(c.Args[k.Index])
 		together = together && v.router.Partition(s) == partition
@@ -60,10 +61,10 @@ func (n *Node) spreadWait(v *view, c *command.Call, began, until int64) {
 	n.beginWait(c, partition, began, until)
 }
 
-// emptyStore is where calls are tried that may make no sense.
+// emptyStore is used to validate a command's arguments by executing it.
 var emptyStore = store.New(0)
 
-// after returns a time that is later by d, or the end of time.
+// addSaturating returns monotonic + d, or math.MaxInt64 on overflow.
 func after(monotonic int64, d time.Duration) int64 {
 	if int64(d) > math.MaxInt64-monotonic {
 		return math.MaxInt64
@@ -71,8 +72,7 @@ func after(monotonic int64, d time.Duration) int64 {
 	return monotonic + int64(d)
 }
 
-// beginWait starts a call for one partition whose client began to wait at a wall time, until a
-// monotonic time.
+// blockOnPartition starts a blocking command on one partition. The times are as in routeBlocking.
 func (n *Node) beginWait(c *command.Call, partition uint32, began, until int64) {
 	n.ask(&replica.Request{
 		Call: c, Partition: partition, Sequence: n.sequence.Add(1), Deadline: after(until, n.callTimeout),
@@ -80,14 +80,14 @@ func (n *Node) beginWait(c *command.Call, partition uint32, began, until int64) 
 	})
 }
 
-// ask sends a call that may wait to the leader of its partition.
+// sendUnordered sends a blocking or priority command to the leader of its partition, bypassing writeOrder.
 func (n *Node) ask(c *replica.Request) {
 	v := n.view.Load()
 	if before := c.Partition; c.Wait != nil && !v.placeWait(c) {
 		n.spreadWait(v, c.Call, c.Wait.Began, c.Wait.Until)
 		return
 	} else if c.Partition != before && c.MayHaveHappened() {
-		n.failUnknown(c) // the new partition does not know what the old one did
+		n.failUnknown(c) // the child cannot deduplicate against the parent
 		return
 	}
 	leads := v.routing.leading(c.Partition)
@@ -105,14 +105,14 @@ func (n *Node) ask(c *replica.Request) {
 	}
 }
 
-// blocks notes that a call waits at the leader, who told it.
+// markBlocked marks the client as blocked once the leader has reported that the call is waiting.
 func (n *Node) blocks(c *replica.Request) {
 	c.Call.Client.Block(func() { n.endWait(c) })
 }
 
-// endWait ends the time of a call that waits. Any goroutine may call it.
+// unblock makes a blocked call time out now. Any goroutine may call it.
 func (n *Node) endWait(c *replica.Request) {
-	c.Wait.End() // for the next leader, if there is one
+	c.Wait.End() // in case it is resent to a new leader
 	leader := n.view.Load().routing.leader(c.Partition)
 	if leader == n.id {
 		n.endWaitHere(c.Partition, c.Wait.ID)
@@ -121,7 +121,7 @@ func (n *Node) endWait(c *replica.Request) {
 	}
 }
 
-// endWaitHere ends the time of a call that waits at a replica here.
+// unblockLocal makes a call that is blocked on a local replica time out now.
 func (n *Node) endWaitHere(partition uint32, id uint64) {
 	if r := n.replica(partition); r != nil {
 		n.shardOf(partition).post(event{r: r, fn: func() { r.EndWait(id) }})

@@ -9,8 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
-// TestANodeThatEndsTakesNoElementWithIt: its clients are gone, and the leader hands out nothing to
-// them any more.
+// When a node stops, its blocked clients are gone, so the leader must not pop elements for them.
 func TestANodeThatEndsTakesNoElementWithIt(t *testing.T) {
 	t.Parallel()
 	seats := startNewest(t, 3, 1, 3)

@@ -9,8 +9,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/types/streams"
 )
 
-// readWait is a client that waits for entries of streams, by XREAD BLOCK: see streams.Read. Its node asks
-// each partition that has some of the keys, and the first that has something to tell ends the wait.
+// blockingRead is an XREAD BLOCK in progress; see streams.Read. The client's node polls each partition that has one of
+// the keys, and the first non-empty reply completes the command.
 type readWait struct {
 	node     *Node
 	call     *command.Call
@@ -23,12 +23,12 @@ type readWait struct {
 
 	mu   sync.Mutex
 	over bool // the client has its reply
-	open int  // questions without an answer
+	open int  // polls in flight
 }
 
 func (n *Node) startRead(c *command.Call) {
 	n.nowhere.Read(c, emptyStore, n.clock.WallMillis(), 0, 1, ring.Spread)
-	if c.Out.IsError() { // it makes no sense, whatever the keys hold
+	if c.Out.IsError() { // invalid arguments, whatever the keys contain
 		c.Finish()
 		return
 	}
@@ -51,18 +51,18 @@ func (n *Node) startRead(c *command.Call) {
 	})
 }
 
-// wait begins when it is certain what the client waits for: who sees that it is blocked may add an entry and
-// rely on it.
+// wait blocks the client. It must be called only after the start IDs are fixed, because another client that sees this
+// one blocked may add an entry and expect it to be delivered.
 func (w *readWait) wait() {
 	w.call.Client.Block(func() { w.finish(nil) })
 	w.look()
 }
 
-// look asks for what is there.
+// readCurrent reads the entries that already exist, and starts polling if there are none.
 func (w *readWait) look() {
 	w.ask(w.spec, w.read.Now(), func(r *command.Reply) {
 		if r.IsNull() {
-			w.cluster = false // it is no time to send the client elsewhere
+			w.cluster = false // too late to redirect the client
 			w.follow()
 		} else {
 			w.finish(r.Buf)
@@ -70,7 +70,7 @@ func (w *readWait) look() {
 	})
 }
 
-// ask sends a question on its way, and calls then with the reply.
+// send submits a read and calls then with the reply.
 func (w *readWait) ask(spec *command.Spec, args [][]byte, then func(*command.Reply)) {
 	cluster := w.cluster
 	r := &chargedRead{node: w.node, then: then, isAbandoned: w.isOver}
@@ -88,7 +88,8 @@ func (w *readWait) isOver() bool {
 	return w.over
 }
 
-// follow asks the leaders for what comes: one for all keys if they lie in its partition, else for each key.
+// follow long-polls the leaders for new entries: with one request if all keys share a partition, otherwise with one per
+// key.
 func (w *readWait) follow() {
 	left := time.Duration(w.until - w.node.clock.Monotonic())
 	if left <= 0 {
@@ -118,7 +119,7 @@ func (w *readWait) follow() {
 	}
 }
 
-// heard takes an answer. When nobody has anything to tell, all are asked again.
+// onReply handles the reply to a poll. If all polls come back empty, it starts new ones.
 func (w *readWait) heard(r *command.Reply) {
 	if !streams.IsNothing(r.Buf) {
 		w.finish(r.Buf)
@@ -133,7 +134,7 @@ func (w *readWait) heard(r *command.Reply) {
 	}
 }
 
-// finish gives the client a reply, or without one says that there is nothing. Only the first counts.
+// finish completes the client's call, with a null array if reply is nil. Only the first call has an effect.
 func (w *readWait) finish(reply []byte) {
 	w.mu.Lock()
 	first := !w.over

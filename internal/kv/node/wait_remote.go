@@ -14,7 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/transport"
 )
 
-// A call that may wait goes to another node as a request that names no command:
+// A blocking command is forwarded and canceled with these internal requests:
 //
 //	RINGKV.WAIT header command [argument ...]
 //	RINGKV.ENDWAIT id
@@ -24,12 +24,12 @@ import (
 //	| id | began | left | since | flags |   header, little endian; see replica.Wait
 //	+----+-------+------+-------+-------+
 //
-//	left   milliseconds, -1 without an end
-//	flags  bit 0: it has waited before, bit 1: a leader was lost
+//	left   remaining milliseconds, -1 for no timeout
+//	flags  bit 0: it has blocked before, bit 1: a leader was lost
 //
-// The leader says that it waits with a reply to a request that was never sent, whose ID is that of
-// the request but for one bit, and whose text is the partition's revision. The reply to the
-// request itself follows when there is one, be it after days.
+// The leader reports that the call is blocked with an unsolicited reply, whose ID is the request ID with waitingBit
+// flipped and whose body is the partition's revision. The real reply follows when the command completes, possibly days
+// later.
 const (
 	waitRequest    = "RINGKV.WAIT"
 	endWaitRequest = "RINGKV.ENDWAIT"
@@ -41,7 +41,7 @@ const (
 	waitingBit = 1 << 62
 )
 
-// lookAway is how often a node looks whether the leaders at which its calls wait still lead, if it has not heard of others.
+// blockedCheckInterval is how often calls that are blocked on other nodes are checked if no leader has changed.
 const lookAway = time.Second
 
 func appendWait(b []byte, w *replica.Wait, now int64) []byte {
@@ -73,14 +73,14 @@ func parseWait(b []byte, now int64) (*replica.Wait, bool) {
 	}, true
 }
 
-// waitArgs are the arguments by which a call that may wait is forwarded.
+// waitArgs returns the arguments of the request that forwards a blocking command.
 func (n *Node) waitArgs(c *replica.Request) [][]byte {
 	header := appendWait(make([]byte, 0, waitHeader), c.Wait, n.clock.Monotonic())
 	return append([][]byte{[]byte(waitRequest), header}, c.Call.Args...)
 }
 
-// sendEndWait ends the time of a call at the leader where it waits. If that does not arrive, the
-// node hears that the connection broke, and asks anew.
+// sendUnblock makes a call that is blocked on a remote leader time out now. If the request is lost, the connection is
+// reported as broken and the call is resent.
 func (n *Node) sendEndWait(leader cluster.NodeID, c *replica.Request) {
 	_ = n.transport.SendForward(leader, &transport.ForwardRequest{
 		ID: n.forwards.number(), Partition: c.Partition, Proto: 2, TimeoutMs: uint32(n.callTimeout.Milliseconds()),
@@ -88,7 +88,7 @@ func (n *Node) sendEndWait(leader cluster.NodeID, c *replica.Request) {
 	})
 }
 
-// hearWait takes a request about a call that may wait, and tells whether it is one.
+// handleBlockingRequest handles RINGKV.WAIT and RINGKV.ENDWAIT. It returns false for any other request.
 func (n *Node) hearWait(from cluster.NodeID, req *transport.ForwardRequest) bool {
 	v := n.view.Load()
 	if v == nil || int(req.Partition) >= v.m.Count() || len(req.Args) < 2 {
@@ -106,7 +106,7 @@ func (n *Node) hearWait(from cluster.NodeID, req *transport.ForwardRequest) bool
 	if !ok || spec == nil || !spec.AwaitsElements() {
 		return false
 	}
-	args := make([][]byte, len(req.Args)-2) // it may stay for days, and others came in the same memory
+	args := make([][]byte, len(req.Args)-2) // copy: the call may block for days, and the buffer is shared
 	for i, a := range req.Args[2:] {
 		args[i] = bytes.Clone(a)
 	}
@@ -123,14 +123,14 @@ func (n *Node) hearWait(from cluster.NodeID, req *transport.ForwardRequest) bool
 	return true
 }
 
-// tellWaiting says that a call waits here, to the node that has its client.
+// sendBlockedNotice tells the client's node that its call is blocked here.
 func (n *Node) tellWaiting(o remoteOrigin, c *replica.Request) {
 	n.transport.SendForwardReply(o.from, &transport.ForwardReply{
 		ID: o.id ^ waitingBit, Status: transport.ForwardOK, Reply: strconv.AppendUint(nil, c.Wait.Since, 10),
 	})
 }
 
-// heardOfWait takes what a leader tells of a call that waits there, and tells whether it is that.
+// handleBlockedNotice handles a leader's notice that a call is blocked. It returns false for any other reply.
 func (n *Node) heardOfWait(reply *transport.ForwardReply) bool {
 	id := reply.ID ^ waitingBit
 	f, ok := n.forwards.take(id)
@@ -146,8 +146,7 @@ func (n *Node) heardOfWait(reply *transport.ForwardReply) bool {
 	return true
 }
 
-// lookAfterAway asks anew for calls that wait where nobody leads any more, and ends those that were
-// not answered in time.
+// checkBlockedForwards resends calls that are blocked on a former leader, and ends those whose deadline has passed.
 func (n *Node) lookAfterAway(now int64) {
 	if now < n.nextAway && !n.newLeaders.Swap(false) {
 		return
@@ -162,8 +161,8 @@ func (n *Node) lookAfterAway(now int64) {
 	}
 }
 
-// returnWaits gives the calls of a node back that wait here, when the connection to it broke: it
-// asks anew if it lives.
+// releasePeerWaiters releases the calls of a disconnected peer that are blocked here. The peer resends them if it is
+// alive.
 func (n *Node) returnWaits(s *shard, to cluster.NodeID) {
 	for _, r := range s.inOrder {
 		r.ReturnWaits(func(c *replica.Request) bool {

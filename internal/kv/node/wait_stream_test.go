@@ -13,12 +13,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// read is the reply with one entry of a stream, whose field is f.
+// xreadReply returns the reply for a single stream entry with the field f.
 func read(key, id, value string) string {
 	return "*1\r\n*2\r\n" + bulk(key) + "*1\r\n*2\r\n" + bulk(id) + "*2\r\n" + bulk("f") + bulk(value)
 }
 
-// TestAllWhoReadAStreamGetEveryEntry, whichever node they are connected to, and whoever leads.
+// Every reader gets the entry, regardless of its node and of leader changes.
 func TestAllWhoReadAStreamGetEveryEntry(t *testing.T) {
 	t.Parallel()
 	seats := startNewest(t, 3, 4, 3)
@@ -54,7 +54,7 @@ func TestAllWhoReadAStreamGetEveryEntry(t *testing.T) {
 	}
 }
 
-// TestEachGroupGetsAnEntryOnce: who of it has waited longest.
+// In each group, the entry goes to the consumer that has been blocked longest.
 func TestEachGroupGetsAnEntryOnce(t *testing.T) {
 	t.Parallel()
 	seats := startNewest(t, 2, 2, 2)
@@ -69,7 +69,7 @@ func TestEachGroupGetsAnEntryOnce(t *testing.T) {
 		for range keys {
 			args = append(args, ">")
 		}
-		defer func() { laterThan(time.Now().UnixMilli()) }() // the next one begins later
+		defer func() { laterThan(time.Now().UnixMilli()) }() // give the next call a later start time
 		return s.blocked(args...)
 	}
 	first, second, other := wait(seats[1], "g", "1", a), wait(seats[0], "g", "2", a), wait(seats[1], "h", "3", a)
@@ -96,7 +96,6 @@ func TestEachGroupGetsAnEntryOnce(t *testing.T) {
 	}
 }
 
-// TestNoEntryIsLostOrDoubledWhileLeadersChange.
 func TestNoEntryIsLostOrDoubledWhileLeadersChange(t *testing.T) {
 	t.Parallel()
 	const entries, workers = 200, 9

@@ -14,7 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
-// startNewest starts a cluster in which all commands of this build can be used.
+// startLatestCluster starts a cluster with the latest batch format, in which all commands are available.
 func startNewest(t testing.TB, nodes, partitions, rf int) []*seat {
 	seats := make([]*seat, nodes)
 	for i := range seats {
@@ -27,7 +27,7 @@ func startNewest(t testing.TB, nodes, partitions, rf int) []*seat {
 	return seats
 }
 
-// blocked submits a command that finds nothing, and returns when it waits.
+// startBlocked submits a blocking command and waits until it is blocked.
 func (s *seat) blocked(args ...string) *command.Call {
 	c := s.newCall(args...)
 	c.Client = new(command.Client)
@@ -39,7 +39,7 @@ func (s *seat) blocked(args ...string) *command.Call {
 
 func popped(key, element string) string { return "*2\r\n" + bulk(key) + bulk(element) }
 
-// leaderOf returns the seat that leads a partition.
+// leaderOf returns the node that leads a partition.
 func leaderOf(t testing.TB, partition uint32, seats ...*seat) *seat {
 	var leader *seat
 	require.Eventually(t, func() bool {
@@ -53,15 +53,14 @@ func leaderOf(t testing.TB, partition uint32, seats ...*seat) *seat {
 	return leader
 }
 
-// TestWhoWaitsLongestIsServedFirst, whichever node it is connected to, and before anybody sees the
-// elements.
+// The client that has been blocked longest is served first, on any node, and before other clients can see the elements.
 func TestWhoWaitsLongestIsServedFirst(t *testing.T) {
 	t.Parallel()
 	seats := startNewest(t, 3, 1, 3)
 	var waiting []*command.Call
 	for i := range 9 {
 		waiting = append(waiting, seats[i%3].blocked("BLPOP", "jobs", "0"))
-		laterThan(time.Now().UnixMilli()) // the next one begins later
+		laterThan(time.Now().UnixMilli()) // give the next call a later start time
 	}
 	for i := 0; i < len(waiting); i += 3 {
 		require.Equal(t, ":3\r\n", seats[i/3].do("RPUSH", "jobs", fmt.Sprint(i), fmt.Sprint(i+1), fmt.Sprint(i+2)))
@@ -79,7 +78,7 @@ func TestWhoWaitsLongestIsServedFirst(t *testing.T) {
 	require.Equal(t, bulk("x")+bulk("x"), string(first.Wait())+string(second.Wait()))
 }
 
-// TestNobodyOvertakesThroughAnotherKey: what one client moves on comes after all that was pushed.
+// An element moved by a blocked client is ordered after all elements that the transaction pushed.
 func TestNobodyOvertakesThroughAnotherKey(t *testing.T) {
 	t.Parallel()
 	s := startNewest(t, 1, 1, 1)[0]
@@ -92,8 +91,7 @@ func TestNobodyOvertakesThroughAnotherKey(t *testing.T) {
 	require.Equal(t, "*2\r\n"+bulk("{t}3")+"*1\r\n"+bulk("a"), string(third.Wait()))
 }
 
-// TestAWaitEnds when its time is over, when it is told to, and when its client leaves. Then it takes
-// nothing any more.
+// A blocked call ends when it times out, is unblocked or its client disconnects. It pops nothing afterwards.
 func TestAWaitEnds(t *testing.T) {
 	t.Parallel()
 	for _, s := range startNewest(t, 2, 1, 2) {
@@ -109,7 +107,7 @@ func TestAWaitEnds(t *testing.T) {
 	}
 }
 
-// TestAnotherTypeOfKeyDoesNotEndAWait: the key may become a list again.
+// The call stays blocked, because the key may become a list again.
 func TestAnotherTypeOfKeyDoesNotEndAWait(t *testing.T) {
 	t.Parallel()
 	s := startNewest(t, 1, 1, 1)[0]
@@ -127,7 +125,6 @@ func TestAnotherTypeOfKeyDoesNotEndAWait(t *testing.T) {
 	require.Equal(t, ":1\r\n", s.do("LLEN", "k"))
 }
 
-// TestKeysOfSeveralPartitionsAreWaitedForTogether.
 func TestKeysOfSeveralPartitionsAreWaitedForTogether(t *testing.T) {
 	t.Parallel()
 	seats := startNewest(t, 2, 4, 1)
@@ -140,7 +137,7 @@ func TestKeysOfSeveralPartitionsAreWaitedForTogether(t *testing.T) {
 		for _, key := range keys[1:] {
 			require.Equal(t, ":1\r\n", s.do("RPUSH", key, "e"))
 		}
-		for _, key := range keys[1:] { // in the order of the call
+		for _, key := range keys[1:] { // in argument order
 			require.Equal(t, popped(key, "e"), s.do(call...))
 		}
 		require.Equal(t, "*-1\r\n", s.do(append(append([]string{"BLMPOP", "0.001", "4"}, keys...), "LEFT")...))
@@ -151,7 +148,7 @@ func TestKeysOfSeveralPartitionsAreWaitedForTogether(t *testing.T) {
 	}
 }
 
-// TestAWaitOutlivesItsLeader: the clients of other nodes go on waiting, and are served once, in their order.
+// Clients of other nodes stay blocked, and are then served once each, in their original order.
 func TestAWaitOutlivesItsLeader(t *testing.T) {
 	t.Parallel()
 	seats := startNewest(t, 3, 1, 3)
@@ -172,25 +169,24 @@ func TestAWaitOutlivesItsLeader(t *testing.T) {
 	require.Equal(t, ":0\r\n", others[0].do("EXISTS", "jobs"))
 }
 
-// laterThan returns when the clock shows another millisecond.
+// waitPastMillis waits until the wall clock has moved past milli.
 func laterThan(milli int64) {
 	for time.Now().UnixMilli() == milli {
 		time.Sleep(100 * time.Microsecond)
 	}
 }
 
-// moveLeader has another node lead a partition.
+// moveLeader transfers a partition's leadership to another node.
 func moveLeader(t testing.TB, partition uint32, seats ...*seat) {
 	from := leaderOf(t, partition, seats...)
 	s := from.node.shardOf(partition)
-	require.Eventually(t, func() bool { // a busy follower may not take it at once
+	require.Eventually(t, func() bool { // a busy follower may not take over immediately
 		s.do(func() { from.node.replica(partition).HandOver() })
 		leader := from.node.view.Load().routing.leader(partition)
 		return leader != "" && leader != from.node.ID()
 	}, patience, 50*time.Millisecond)
 }
 
-// TestNoElementIsLostOrDoubledWhileLeadersChange.
 func TestNoElementIsLostOrDoubledWhileLeadersChange(t *testing.T) {
 	t.Parallel()
 	const elements, workers = 300, 12

@@ -12,32 +12,31 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/types/streams"
 )
 
-// wideWait is a call that waits for elements of keys in several partitions, as BLPOP a b can. Only
-// one of them may give it something. So it asks for one key after the other, in the order of the
-// call. If there is nothing it waits in all partitions at once, by calls that take nothing (see
-// command.LookArgs), and begins again with the keys that were fed. Another client may be faster;
-// then it goes on waiting, in its old place.
+// multiWait is a blocking command with keys in several partitions, such as BLPOP a b. It must pop from only one key, so
+// it tries the keys one at a time, in argument order. If all are empty, it watches all partitions at once with blocking
+// calls that pop nothing (see command.LookArgs), and then retries the keys that became ready. If another client gets
+// there first, it blocks again and keeps its position in the queue.
 type wideWait struct {
 	node         *Node
 	call         *command.Call
 	keys         []wideKey
-	began, until int64 // as of replica.Wait
-	// moves: an element goes to a key of another partition.
+	began, until int64 // as in replica.Wait
+	// moves is true if the element is moved to a key in another partition.
 	moves bool
 
 	mu     sync.Mutex
-	ended  bool // its time is over
+	ended  bool // unblocked early
 	waited bool
-	open   int    // looks that are not answered yet
-	fed    []int  // keys that have something
-	failed []byte // the reply to a look that could not wait
+	open   int    // watches in flight
+	fed    []int  // indexes of the keys that became ready
+	failed []byte // error reply of a failed watch
 }
 
 type wideKey struct {
 	partition uint32
 	key       []byte
-	args      [][]byte        // of the call, for this key alone
-	look      *command.Client // ends the newest look
+	args      [][]byte        // the call's arguments, reduced to this key
+	look      *command.Client // cancels the latest watch
 }
 
 func (n *Node) startWide(v *view, c *command.Call, began, until int64) {
@@ -51,8 +50,8 @@ func (n *Node) startWide(v *view, c *command.Call, began, until int64) {
 	s.take(all)
 }
 
-// startMove starts a call that moves an element, as BLMOVE does, from a key in this partition to one in
-// another one: it waits for the one key, and then both are had together.
+// startBlockingMove starts a command such as BLMOVE whose source is in partition and whose destination is elsewhere. It
+// waits for the source key, and then moves the element in a cross-partition transaction.
 func (n *Node) startMove(partition uint32, c *command.Call, began, until int64) {
 	source := c.Args[c.Spec.KeyArgs(c.Args)[0].Index]
 	s := &wideWait{node: n, call: c, began: began, until: until, moves: true}
@@ -60,7 +59,7 @@ func (n *Node) startMove(partition uint32, c *command.Call, began, until int64) 
 	s.take([]int{0})
 }
 
-// oneKeyOf returns the arguments of a call as if it had its key number i alone.
+// singleKeyArgs returns the call's arguments with all keys but the i-th removed.
 func oneKeyOf(c *command.Call, i int) [][]byte {
 	first, last, _ := c.Spec.KeyRange(c.Args)
 	args := append(slices.Clone(c.Args[:first]), c.Args[first+i])
@@ -73,7 +72,7 @@ func oneKeyOf(c *command.Call, i int) [][]byte {
 	return append(args, c.Args[last+1:]...)
 }
 
-// take asks for elements of some keys, one after the other, and then waits.
+// tryKeys tries to pop from the given keys in turn, and blocks if all are empty.
 func (s *wideWait) take(keys []int) {
 	if len(keys) == 0 {
 		s.wait()
@@ -100,7 +99,7 @@ func (s *wideWait) take(keys []int) {
 	s.node.beginWait(call, k.partition, s.began, now)
 }
 
-// wait waits until one of the keys has something, or the time is over.
+// wait blocks the client until a key becomes ready or the call times out.
 func (s *wideWait) wait() {
 	if s.isOver() {
 		s.finishEmpty()
@@ -125,7 +124,8 @@ func (s *wideWait) wait() {
 	}
 }
 
-// looked takes the answer to a look. The first ends the others, and the last decides.
+// onWatchReply handles the reply to a watch. The first reply cancels the other watches, and the last one decides how to
+// continue.
 func (s *wideWait) looked(i int, c *command.Call) {
 	s.mu.Lock()
 	s.open--
@@ -156,7 +156,7 @@ func (s *wideWait) isOver() bool {
 	return s.ended || s.node.clock.Monotonic() >= s.until
 }
 
-// end ends the time of the call.
+// end makes the call time out now.
 func (s *wideWait) end() {
 	s.mu.Lock()
 	s.ended = true

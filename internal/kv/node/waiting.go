@@ -9,43 +9,40 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
-// waiting keeps the writes of clients in order, so that those of one client do not
-// overtake each other when they are tried again:
+// writeOrder keeps clients' writes in order across retries. For each partition:
 //
-//   - What cannot go anywhere yet waits, by partition and in order, and a write that
-//     comes meanwhile waits behind it.
-//   - All writes of a partition that are under way are under way to one node. One
-//     that would go elsewhere waits until those are answered.
-//   - What was not executed is tried again when nothing is under way any more: what
-//     was sent behind it was refused as well (see refusals), and has joined, be it
-//     in another order.
-//   - While it goes again, what comes new waits.
+//   - Writes that cannot be sent yet are queued in order, and new writes queue behind them.
+//   - All writes in flight go to the same node. A write for a different node waits until
+//     they have completed.
+//   - A rejected write is retried only when nothing is in flight. By then, the writes sent
+//     after it have been rejected too (see rejections) and queued, possibly out of order.
+//   - While the queue is being retried, new writes wait.
 type waiting struct {
 	mu    sync.Mutex
-	lines []line // by partition; grows to what was asked for
+	lines []line // indexed by partition; grows on demand
 }
 
-// line is what there is of a partition. What waits in it has been promised a takeAll:
-// because it is armed, due, or leaving.
+// writeQueue is the ordering state of one partition. Whenever calls is not empty, a future takeAll is guaranteed by
+// armed, due or retrying.
 type line struct {
-	calls    []*replica.Request // that wait
-	armed    bool               // somebody calls takeAll later
+	calls    []*replica.Request // queued calls
+	armed    bool               // a takeAll is scheduled
 	underWay int
-	to       cluster.NodeID // where all that is under way went
-	due      bool           // they are to go as soon as nothing is under way
-	leaving  bool           // what waited is going again, from takeAll to gone
-	// divided: the partition was split, and all that is under way was sent before. behind is such a partition
-	// and one more: what is new here waits there.
+	to       cluster.NodeID // destination of the writes in flight
+	due      bool           // retry as soon as nothing is in flight
+	leaving  bool           // set from takeAll until endRetry
+	// splitFenced is set on a parent whose writes in flight were all sent before its split. On the child, parentPlusOne
+	// is the parent's number plus one, and new writes wait in the parent's queue.
 	divided bool
 	behind  uint32
 }
 
-// ownWrite is the origin of a write of this node's clients that is under way.
+// localWrite is the origin of an in-flight write from a local client.
 type ownWrite struct {
-	first bool // nothing was under way before it
+	first bool // no earlier write was in flight
 }
 
-// line returns a partition's line, valid until the lock is released.
+// queue returns a partition's queue. The pointer is valid until w.mu is released.
 func (w *waiting) line(partition uint32) *line {
 	if missing := int(partition) + 1 - len(w.lines); missing > 0 {
 		w.lines = append(w.lines, make([]line, missing)...)
@@ -53,7 +50,7 @@ func (w *waiting) line(partition uint32) *line {
 	return &w.lines[partition]
 }
 
-// lineOf returns the line in which a write has its place.
+// queueFor returns the queue that a write belongs in, which is the parent's while a split is fenced.
 func (w *waiting) lineOf(partition uint32, again bool) *line {
 	l := w.line(partition)
 	if l.behind == 0 || again {
@@ -66,8 +63,8 @@ func (w *waiting) lineOf(partition uint32, again bool) *line {
 	return l
 }
 
-// divide has what comes for two partitions, of which the second was just split from the first, wait for what was
-// sent to the first one before. tryAgain must follow.
+// fenceSplit makes new writes to parent and child wait for those sent to parent before the split. The caller must then
+// call retryQueued.
 func (w *waiting) divide(parent, child uint32) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -78,15 +75,13 @@ func (w *waiting) divide(parent, child uint32) {
 	}
 }
 
-// mustWait tells whether a write has others before it; again means that it is one of
-// those that are leaving.
+// mustWait reports whether a write has to queue behind others. again is true for writes returned by takeAll.
 func (l *line) mustWait(again bool) bool {
 	return len(l.calls) > 0 || (l.leaving || l.divided) && !again
 }
 
-// enter notes that writes are under way to a node, but for those that have to wait behind
-// others. It returns the former, in the memory of writes; who called may not touch the
-// latter any more.
+// admit marks writes as in flight to a node and returns them, reusing the storage of writes. Writes that must wait are
+// queued instead, and the caller must not touch them again.
 func (w *waiting) enter(writes []*replica.Request, to cluster.NodeID, again bool) (entered []*replica.Request) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -114,8 +109,7 @@ func (l *line) enter(c *replica.Request, to cluster.NodeID, again bool) bool {
 	return true
 }
 
-// joinIfAny adds a write to those that wait, if there are any, and tells whether it
-// did.
+// enqueueIfBlocked queues a write if it must wait for others, and reports whether it did.
 func (w *waiting) joinIfAny(c *replica.Request, again bool) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -127,8 +121,7 @@ func (w *waiting) joinIfAny(c *replica.Request, again bool) bool {
 	return true
 }
 
-// join adds a call to those that wait, and tells whether the caller must see to it
-// that takeAll is called later.
+// enqueue queues a call and reports whether the caller must schedule a takeAll.
 func (w *waiting) join(c *replica.Request) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -137,16 +130,15 @@ func (w *waiting) join(c *replica.Request) bool {
 	return l.arm()
 }
 
-// arm tells whether the caller has to see to it that takeAll is called.
+// arm sets armed and reports whether the caller must schedule a takeAll.
 func (l *line) arm() bool {
 	was := l.armed
 	l.armed = true
 	return !was
 }
 
-// leave notes that a write is not under way any more. If again is set it was not
-// executed and waits from now on; later is as with join. due tells that takeAll is to
-// be called at once.
+// complete records that a write is no longer in flight. If again is set, it was not executed and is queued for retry.
+// The caller must schedule a takeAll if later is true, and call it immediately if due is true.
 func (w *waiting) leave(c *replica.Request, again bool) (later, due bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -161,9 +153,8 @@ func (w *waiting) leave(c *replica.Request, again bool) (later, due bool) {
 	return later, due
 }
 
-// takeAll removes and returns what waits for a partition, in the order in which it
-// came, as soon as nothing is under way any more: otherwise leave says when. If that
-// is anything, gone must be called when it has been routed.
+// takeAll removes and returns a partition's queued calls in arrival order. If writes are in flight it returns nil, and
+// complete reports when to call it again. After routing a non-empty result, the caller must call endRetry.
 func (w *waiting) takeAll(partition uint32) []*replica.Request {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -183,8 +174,8 @@ func (w *waiting) takeAll(partition uint32) []*replica.Request {
 	return calls
 }
 
-// gone ends what takeAll began. It returns one of those that wait by now, if the
-// caller must see to it that takeAll is called later.
+// endRetry ends the retry that takeAll started. If the caller must schedule another takeAll, it returns one of the
+// queued calls.
 func (w *waiting) gone(partition uint32) *replica.Request {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -194,15 +185,15 @@ func (w *waiting) gone(partition uint32) *replica.Request {
 	case len(l.calls) == 0:
 		l.due, l.divided = false, false
 	case l.underWay > 0:
-		l.due = true // leave says when
+		l.due = true // complete triggers the retry
 	case l.arm():
 		return l.calls[0]
 	}
 	return nil
 }
 
-// takeExpired removes and returns what waits although its deadline has passed: behind
-// writes that have more time.
+// takeExpired removes and returns the queued calls whose deadline has passed. They may be stuck behind writes with
+// later deadlines.
 func (w *waiting) takeExpired(now int64) (expired []*replica.Request) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -221,7 +212,7 @@ func (w *waiting) takeExpired(now int64) (expired []*replica.Request) {
 	return expired
 }
 
-// giveUp removes and returns everything that waits, by rising partition.
+// drain removes and returns all queued calls, sorted by partition.
 func (w *waiting) giveUp() []*replica.Request {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -39,7 +39,7 @@ func TestWritesThatWereRefusedGoAgainWhenAllHaveComeBack(t *testing.T) {
 	a, b, c := &replica.Request{Sequence: 1}, &replica.Request{Sequence: 2}, &replica.Request{Sequence: 3}
 	require.True(t, enters(&w, a, "x", false))
 	require.True(t, enters(&w, b, "x", false))
-	later, due := w.leave(b, true) // the answer to a is still on its way
+	later, due := w.leave(b, true) // a is still in flight
 	require.True(t, later)
 	require.False(t, due)
 	require.Empty(t, w.takeAll(0), "a is still under way")

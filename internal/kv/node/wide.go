@@ -6,24 +6,24 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// wideWrites keeps the order of the writes of one Submit where some of them are transactions over several
-// partitions, which take more than one step: a later write of the same key waits until all of those are
-// answered, and so does whatever follows it in turn, by key or on its connection.
-// Those of the next Submit come later anyway.
+// txnBarrier preserves the order of the writes in one Submit call when some are cross-partition transactions, which
+// take several steps. A later write to one of their keys is deferred until all of the transactions have completed, and
+// so is any write that depends on a deferred one by key or connection. Writes in the next Submit call are ordered later
+// anyway.
 type wideWrites struct {
 	node *Node
 
 	mu      sync.Mutex
-	open    int                      // transactions that are not answered, and the Submit itself until it has seen all its calls
-	keys    map[string]struct{}      // of them, and of those behind them
-	clients map[*command.Client]bool // of those behind them
+	open    int                      // running transactions, plus one until Submit has seen all its calls
+	keys    map[string]struct{}      // keys of the transactions and deferred writes
+	clients map[*command.Client]bool // clients with deferred writes
 	behind  []*command.Call
 }
 
-// noteWide notes that such a write begins, and returns what is to be called when it is answered.
+// addToBarrier registers a cross-partition write, and returns the function to call when it completes.
 func (b *batch) noteWide(c *command.Call) (answered func()) {
 	if b.coming <= 1 {
-		return func() {} // nothing follows
+		return func() {} // no calls follow
 	}
 	if b.wide == nil {
 		b.wide = &wideWrites{node: b.node, open: 1, keys: map[string]struct{}{}, clients: map[*command.Client]bool{}}
@@ -43,7 +43,8 @@ func (w *wideWrites) add(c *command.Call) {
 	})
 }
 
-// follows tells whether a call has to wait, and sees to it that it is submitted then.
+// deferIfDependent defers c until the barrier is released if it depends on an earlier write, and reports whether it
+// did.
 func (w *wideWrites) follows(c *command.Call) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -2,32 +2,32 @@ package notify
 
 import "strings"
 
-// Classes say which events are told, and how.
+// Classes selects which events are published, and on which channels.
 type Classes uint16
 
-// The classes, with the letters that the setting has for them.
+// The classes and their letters in the setting.
 const (
-	generic Classes = 1 << iota // g: of any type
+	generic Classes = 1 << iota // g: commands for any type
 	str                         // $
 	list                        // l
 	set                         // s
 	hash                        // h
 	zset                        // z
 	expired                     // x
-	evicted                     // e: nothing is evicted
+	evicted                     // e: never emitted, since keys are not evicted
 	stream                      // t
 	module                      // d: there are no modules
-	created                     // n: keys that were not there before
-	byKey                       // K: on the channel of the key
-	byEvent                     // E: on the channel of the event
-	missed                      // m: reads of keys that are not there; they are not told
+	created                     // n: new keys
+	byKey                       // K: publish on the key's channel
+	byEvent                     // E: publish on the event's channel
+	missed                      // m: key misses; never emitted
 
 	all = generic | str | list | set | hash | zset | expired | evicted | stream | module // A
 )
 
 const letters = "g$lshzxetdnKEm"
 
-// Parse reads a setting such as "KEA". It returns false if a letter stands for nothing.
+// Parse parses a setting such as "KEA". It returns false if it contains an unknown letter.
 func Parse(setting string) (c Classes, ok bool) {
 	for _, letter := range setting {
 		i := strings.IndexRune(letters, letter)
@@ -43,11 +43,11 @@ func Parse(setting string) (c Classes, ok bool) {
 	return c, true
 }
 
-// String returns the setting as Redis writes it, which is what programs compare it with.
+// String formats the setting exactly as Redis does, because applications compare the strings.
 func (c Classes) String() string {
 	var b strings.Builder
 	if c&all == all {
-		// New keys are not mentioned beside all the others: Redis forgets them there, but tells them.
+		// Redis omits "n" when it prints "A", although it still publishes those events.
 		b.WriteByte('A')
 	}
 	for i, letter := range letters {

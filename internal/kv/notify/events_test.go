@@ -21,13 +21,13 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// recordFrom has the events written anew that a real Redis tells.
+// recordFrom regenerates the expected events from a real Redis.
 var recordFrom = flag.String("redis", "", "address of a Redis 7.2 whose keys are deleted: its events are written to testdata")
 
 const eventsFile = "testdata/events.txt"
 
-// TestCommandsTellTheEventsOfRedis executes the commands of a file one after the other. Behind each
-// are the events that Redis 7.2 tells of it, in their order.
+// TestEventsMatchRedis executes the commands in eventsFile in order. In the file, each command is followed by the
+// events that Redis 7.2 publishes for it.
 func TestCommandsTellTheEventsOfRedis(t *testing.T) {
 	recorded, err := os.ReadFile(eventsFile)
 	require.NoError(t, err)
@@ -63,7 +63,7 @@ func TestCommandsTellTheEventsOfRedis(t *testing.T) {
 	require.Equal(t, string(recorded), told.String())
 }
 
-// record returns the commands with the events that a real Redis tells.
+// record runs the commands on a real Redis and returns each with the events that it published.
 func record(t *testing.T, commands []string) []byte {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -84,7 +84,7 @@ func record(t *testing.T, commands []string) []byte {
 	do(client, "CONFIG SET notify-keyspace-events EAn")
 	do(listener, "PSUBSCRIBE __keyevent@0__:* end")
 	var reply respclient.Reply
-	require.NoError(t, listener.Read(&reply)) // of the second pattern
+	require.NoError(t, listener.Read(&reply)) // confirmation of the second pattern
 	var out bytes.Buffer
 	for _, line := range commands {
 		fmt.Fprintln(&out, line)

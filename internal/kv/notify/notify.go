@@ -1,13 +1,12 @@
-// Package notify tells what happens to keys: the keyspace notifications of Redis.
+// Package notify implements Redis keyspace notifications.
 //
-// The replica that leads a partition executes a write, the store says which keys that has changed,
-// and a table (rules.go) has the names that Redis gives to such events, and their order. Each becomes
-// one or two messages of the command (see command.Context), which go the way of all messages. They
-// are not kept: as in Redis, who is not there misses them, and those of the moment in which a
-// partition changes its leader can be missing.
+// When a partition's leader executes a write, the store records the keys that it changed. A table (rules.go) maps the
+// command to the events that Redis emits for it, in the same order. Each event becomes one or two pub/sub messages of
+// the command (see command.Context). Events are not stored: as in Redis, disconnected subscribers miss them, and they
+// can also be lost during a leader change.
 //
-// Which events are told is a setting of the cluster, which every partition keeps (store.Settings).
-// While there is none, a batch of writes costs a look for it.
+// The enabled events are a cluster setting that every partition stores (store.Settings). If none are enabled, the cost
+// is one lookup per batch of writes.
 package notify
 
 import (
@@ -21,21 +20,20 @@ import (
 // Setting is the name of the setting, in Redis and in the store.
 const Setting = "notify-keyspace-events"
 
-// Teller tells what the commands of a batch do. The zero value is ready, for one replica.
+// Notifier emits the events for the commands of a batch. It serves one replica. The zero value is ready for use.
 type Teller struct {
-	context *command.Context // nil: nothing is told
+	context *command.Context // nil if notifications are off
 	classes Classes
 	told    []told
 }
 
-// told is where the events of a command begin among the messages, and the store's revision after it.
+// eventMark is the index of a command's first event among the messages, and the store's revision after the command.
 type told struct {
 	from     int
 	revision uint64
 }
 
-// Begin has the commands that the context executes told, until End. The store's lock is held for
-// writing.
+// Begin emits events for the commands that c executes, until End is called. The store's write lock must be held.
 func (t *Teller) Begin(c *command.Context) {
 	t.classes, _ = Parse(string(c.Store.Document(store.Settings, Setting)))
 	if t.classes&(byKey|byEvent) == 0 || t.classes&^(byKey|byEvent) == 0 {
@@ -46,7 +44,7 @@ func (t *Teller) Begin(c *command.Context) {
 	c.Store.Record(true)
 }
 
-// End undoes Begin.
+// End stops emitting events.
 func (t *Teller) End() {
 	if t.context != nil {
 		t.context.Executed = nil
@@ -55,19 +53,19 @@ func (t *Teller) End() {
 	}
 }
 
-// execution is a command that was executed.
+// execution describes a command that has been executed.
 type execution struct {
 	*Teller
 	spec  *command.Spec
 	args  [][]byte
 	reply []byte
-	keys  []store.Touched // that it changed
-	fresh map[string]bool // those of them that are new, until that is told
+	keys  []store.Touched // keys that it changed
+	fresh map[string]bool // created keys whose "new" event is still to be emitted
 }
 
 func (t *Teller) executed(spec *command.Spec, args [][]byte, reply []byte) {
 	if spec.Program != nil || !spec.IsWrite() {
-		return // what is in it was told
+		return // a program's commands emit their own events
 	}
 	from := len(t.context.Messages)
 	defer func() {
@@ -79,7 +77,7 @@ func (t *Teller) executed(spec *command.Spec, args [][]byte, reply []byte) {
 	for i := range x.keys {
 		k := &x.keys[i]
 		if k.Was && k.Expires != 0 && t.context.Now > k.Expires && k.Kind != store.ChangeExpire {
-			x.tell(k.Key, expired, "expired") // it has just made room for the command
+			x.tell(k.Key, expired, "expired") // the command replaced an expired key
 			k.Was = false
 		}
 		x.fresh[string(k.Key)] = !k.Was && x.holds(k.Key)
@@ -91,7 +89,7 @@ func (t *Teller) executed(spec *command.Spec, args [][]byte, reply []byte) {
 	}
 }
 
-// takeBack forgets the events of what a script did that was stopped, and has been undone.
+// rollback discards the events of an aborted script whose writes have been undone.
 func (t *Teller) takeBack() {
 	for n := len(t.told); n > 0 && t.told[n-1].revision > t.context.Store.Revision(); n-- {
 		t.context.Messages = t.context.Messages[:min(t.told[n-1].from, len(t.context.Messages))]
@@ -99,13 +97,13 @@ func (t *Teller) takeBack() {
 	}
 }
 
-// holds tells whether a key is there now.
+// exists reports whether key exists after the command.
 func (x *execution) holds(key []byte) bool {
 	_, there := x.context.Store.Get(key)
 	return there
 }
 
-// tell publishes an event about a key. That the key is new comes first.
+// emit publishes an event for a key, if its class is enabled.
 func (t *Teller) tell(key []byte, class Classes, event string) {
 	if t.classes&class == 0 {
 		return
@@ -124,7 +122,7 @@ func (t *Teller) publish(channel, text []byte) {
 	t.context.Messages = append(t.context.Messages, command.Message{Channel: channel, Text: text})
 }
 
-// note tells an event, and before it that the key is new, if it is.
+// emitWrite emits an event, preceded by "new" if the command created the key.
 func (x *execution) note(key []byte, class Classes, event string) {
 	x.begin(key)
 	x.tell(key, class, event)

@@ -8,10 +8,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// rule tells the events of a command that was executed.
+// rule emits the events for an executed command.
 type rule func(x *execution)
 
-// rules are those of all commands whose events do not have their own names (see byType).
+// rules covers the commands whose event is not simply their name; see byType.
 var rules = map[string]rule{
 	"set": sets, "setnx": sets, "getset": sets, "msetex": sets, "setex": sets, "psetex": sets,
 	"mset": setsMany, "msetnx": setsMany,
@@ -32,7 +32,7 @@ var rules = map[string]rule{
 	"sort":          puts(list, "sortstore"),
 	"ringkv.expire": expires,
 	"ringkv.swapdb": silent, "ringkv.swapdb.fill": silent,
-	"ringkv.run": func(x *execution) { x.takeBack() }, // a script, whose commands were told
+	"ringkv.run": func(x *execution) { x.takeBack() }, // a script; its commands emit their own events
 
 	"lpush": puts(list, "lpush"), "lpushx": puts(list, "lpush"), "rpush": puts(list, "rpush"), "rpushx": puts(list, "rpush"),
 	"lpop": takes(list, "lpop"), "rpop": takes(list, "rpop"), "blpop": takes(list, "lpop"), "brpop": takes(list, "rpop"),
@@ -75,17 +75,17 @@ var rules = map[string]rule{
 	"xadd": addsEntry, "xack": silent,
 	"xreadgroup": reads, "xclaim": reads, "xautoclaim": reads,
 
-	// Over HTTP and gRPC.
+	// Writes from the HTTP and gRPC APIs.
 	"ringkv.write": sets, "ringkv.writeonce": sets, "ringkv.delete": sets, "ringkv.deleteonce": sets,
 	"ringkv.elements.change": elements, "ringkv.elements.delete": elements,
 }
 
-// types are the classes of the types.
+// classByType maps each value type to its event class.
 var types = [...]Classes{store.String: str, store.Hash: hash, store.List: list, store.Set: set, store.SortedSet: zset, store.Stream: stream}
 
 func silent(*execution) {}
 
-// changed tells whether the command has changed a key.
+// changed reports whether the command changed key.
 func (x *execution) changed(key []byte) bool {
 	for i := range x.keys {
 		if string(x.keys[i].Key) == string(key) {
@@ -95,8 +95,7 @@ func (x *execution) changed(key []byte) bool {
 	return false
 }
 
-// each calls f for the keys that the command has changed and that are there, and tells of the others
-// that they were deleted, if they were there before.
+// forEachChanged calls f for each changed key that exists, and emits "del" for each key that the command deleted.
 func (x *execution) each(f func(key []byte)) {
 	for _, k := range x.keys {
 		if x.holds(k.Key) {
@@ -107,7 +106,7 @@ func (x *execution) each(f func(key []byte)) {
 	}
 }
 
-// take tells that elements were taken from a key, and that it is gone, if it is.
+// emitRemoval emits an event for the removal of elements, followed by "del" if that deleted the key.
 func (x *execution) take(key []byte, class Classes, event string) {
 	x.note(key, class, event)
 	if !x.holds(key) {
@@ -115,12 +114,12 @@ func (x *execution) take(key []byte, class Classes, event string) {
 	}
 }
 
-// puts is for commands that write a key, or delete it if there is nothing to write.
+// writeRule returns the rule for a command that writes a key, or deletes it if the result is empty.
 func puts(class Classes, event string) rule {
 	return func(x *execution) { x.each(func(key []byte) { x.note(key, class, event) }) }
 }
 
-// always is puts for commands that Redis tells also when they have changed nothing.
+// alwaysRule is like writeRule, but emits the event even if nothing changed, as Redis does for some commands.
 func always(class Classes, event string) rule {
 	return func(x *execution) {
 		if len(x.keys) == 0 && len(x.reply) > 0 && x.reply[0] != '-' && x.holds(x.args[1]) {
@@ -130,10 +129,10 @@ func always(class Classes, event string) rule {
 	}
 }
 
-// byType is for commands that have the name of their event.
+// byType emits an event that is named after the command, in the class of the key's type.
 func (x *execution) byType() {
 	if strings.HasPrefix(x.spec.Name, "ringkv.") {
-		elements(x) // what was made where keys of several partitions were brought together
+		elements(x) // a write computed by a cross-partition transaction
 		return
 	}
 	x.each(func(key []byte) {
@@ -144,7 +143,7 @@ func (x *execution) byType() {
 
 func deletes(x *execution) { x.each(func([]byte) {}) }
 
-// sets is for commands that set strings, perhaps with a time to live.
+// setRule is the rule for commands that set strings, optionally with a TTL.
 func sets(x *execution) {
 	keeps := false
 	for _, option := range x.args[min(3, len(x.args)):] {
@@ -158,14 +157,14 @@ func sets(x *execution) {
 	})
 }
 
-// setsMany is for MSET, which may name a key twice.
+// msetRule is the rule for MSET, which may name a key twice.
 func setsMany(x *execution) {
 	for i := 1; i < len(x.args) && len(x.keys) > 0; i += 2 {
 		x.note(x.args[i], str, "set")
 	}
 }
 
-// setsBit is for SETBIT, which is told only if the bit was another one, or the string is longer now.
+// setbitRule is the rule for SETBIT, which emits an event only if the bit changed or the string grew.
 func setsBit(x *execution) {
 	for _, k := range x.keys {
 		it, _ := x.context.Store.Get(k.Key)
@@ -175,7 +174,7 @@ func setsBit(x *execution) {
 	}
 }
 
-// ends is for commands that change when a key ceases to exist.
+// ttlRule returns the rule for a command that sets or clears a key's TTL.
 func ends(class Classes, later, never string) rule {
 	return func(x *execution) {
 		x.each(func(key []byte) {
@@ -188,7 +187,7 @@ func ends(class Classes, later, never string) rule {
 	}
 }
 
-// expires is for what has expired: keys, or fields of hashes.
+// expiredRule is the rule for the expiry of keys and hash fields.
 func expires(x *execution) {
 	for _, k := range x.keys {
 		if k.Kind == store.ChangeExpire && k.Expires != 0 && k.Expires <= x.context.Now {
@@ -199,7 +198,7 @@ func expires(x *execution) {
 	}
 }
 
-// renames is for a key that goes elsewhere, which counts as new there.
+// renameRule returns the rule for a command that renames or moves a key. The destination counts as new.
 func renames(from, to string) rule {
 	return func(x *execution) {
 		if len(x.keys) > 0 {
@@ -211,7 +210,7 @@ func renames(from, to string) rule {
 	}
 }
 
-// replaces is for commands that put a new key in the place of one that may be there.
+// replaceRule returns the rule for a command that creates a key, replacing any existing one.
 func replaces(event string) rule {
 	return func(x *execution) {
 		x.each(func(key []byte) {
@@ -221,7 +220,7 @@ func replaces(event string) rule {
 	}
 }
 
-// takes is for commands that take elements.
+// removeRule returns the rule for a command that removes elements.
 func takes(class Classes, event string) rule {
 	return func(x *execution) {
 		for _, k := range x.keys {
@@ -232,7 +231,7 @@ func takes(class Classes, event string) rule {
 	}
 }
 
-// takesFrom is takes for commands that name an end behind their keys.
+// removeFromEndRule is like removeRule for a command whose keys are followed by the end to pop from.
 func takesFrom(class Classes, end, event, otherwise string) rule {
 	return func(x *execution) {
 		keys := x.spec.KeyArgs(x.args)
@@ -247,7 +246,7 @@ func takesFrom(class Classes, end, event, otherwise string) rule {
 	}
 }
 
-// trims is for LTRIM, which Redis tells also when nothing was cut off.
+// ltrimRule is the rule for LTRIM, for which Redis emits an event even if nothing was removed.
 func trims(x *execution) {
 	if len(x.keys) == 0 && len(x.reply) > 0 && x.reply[0] == '+' && x.holds(x.args[1]) {
 		x.tell(x.args[1], list, "ltrim")
@@ -255,8 +254,7 @@ func trims(x *execution) {
 	takes(list, "ltrim")(x)
 }
 
-// movesElement is for commands that take an element from a list and put it into another one, which
-// is told first.
+// lmoveRule is the rule for commands that move an element between lists. The push is emitted before the pop.
 func movesElement(x *execution) {
 	if len(x.keys) == 0 {
 		return
@@ -274,7 +272,7 @@ func movesElement(x *execution) {
 	x.take(x.args[1], list, from)
 }
 
-// streams calls f with the streams that a command has changed, as they were and as they are.
+// streams calls f with the old and new state of each stream that the command changed.
 func (x *execution) streams(f func(key []byte, before, now keyspace.Stream)) {
 	for _, k := range x.keys {
 		st := x.context.Store
@@ -288,7 +286,7 @@ func (x *execution) streams(f func(key []byte, before, now keyspace.Stream)) {
 	}
 }
 
-// addsEntry is for XADD, which may trim the stream, too.
+// xaddRule is the rule for XADD, which may also trim the stream.
 func addsEntry(x *execution) {
 	gone := func(s keyspace.Stream) uint64 { return s.State().Added - uint64(s.Len()) }
 	x.streams(func(key []byte, before, now keyspace.Stream) {
@@ -299,7 +297,7 @@ func addsEntry(x *execution) {
 	})
 }
 
-// reads is for members of groups who read. Only a new one is told.
+// groupReadRule is the rule for consumer group reads, which emit an event only if they create a consumer.
 func reads(x *execution) {
 	x.streams(func(key []byte, before, now keyspace.Stream) {
 		if now.Members() > before.Members() {
@@ -308,8 +306,8 @@ func reads(x *execution) {
 	})
 }
 
-// elements is for changes of which nobody knows the command, and those of collections over HTTP: the
-// events of the commands that add elements to that type.
+// elementsRule is the rule for writes whose original command is unknown, and for collection changes over HTTP. It emits
+// the event of the command that adds elements to the key's type.
 func elements(x *execution) {
 	for _, k := range x.keys {
 		it, there := x.context.Store.Get(k.Key)

@@ -6,8 +6,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// writeApart executes a write that does all or nothing in several partitions: all are asked whether they
-// can, and then told to.
+// writeApart returns the phases of an atomic cross-partition write: a dry run in every partition, followed by the write
+// if all of them succeed.
 func writeApart(args [][]byte) *command.Steps {
 	in := func(mode byte) [][][]byte {
 		as := slices.Clone(args)
@@ -32,7 +32,7 @@ func writeApart(args [][]byte) *command.Steps {
 				return in(modeEach)
 			case ready > 0 && before > 0:
 				r.Error(command.UnknownResult + " this write was already executed, but part of its stored response has expired")
-			default: // an error, an operation that fails, or the answer to an earlier try
+			default: // an error, a failed operation, or the stored reply of an earlier attempt
 				r.Buf = append(r.Buf, replies[0]...)
 			}
 			return nil
@@ -42,7 +42,7 @@ func writeApart(args [][]byte) *command.Steps {
 
 func isAtomic(args [][]byte) bool { return len(args[1]) == 1 && args[1][0] == modeAtomic }
 
-// ask adds for each operation whether it could be executed. Nothing is changed.
+// ask replies for each operation whether it would succeed. It does not modify the store.
 func ask(c *command.Context, ops []Op, r *command.Reply) {
 	failed, result := firstFailure(c, ops)
 	r.Array(len(ops))

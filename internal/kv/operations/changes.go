@@ -14,42 +14,40 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// Kinds of interest in changes.
+// The filter kinds of RINGKV.CHANGES.
 const (
 	aboutKey    = "key"
 	aboutPrefix = "prefix"
-	// aboutNames is about all keys of all databases, without what they hold. Builds that do not know it take it for a
-	// prefix, and tell that as well.
+	// aboutNames selects all keys of all databases, without their values. Older versions treat it as a prefix filter
+	// and include the values.
 	aboutNames = "names"
 )
 
-// errors of RINGKV.CHANGES.
+// The errors of RINGKV.CHANGES.
 const (
 	errCompacted = "COMPACTED the oldest revision that is kept is "
 	errAhead     = "AHEAD the newest revision is "
 )
 
-// FromNow as the revision to go on after asks for the newest one.
+// FromNow is a value of ChangesRequest.After that selects the latest revision.
 const FromNow = math.MaxUint64
 
-// ChangesRequest asks for the changes of one partition. Only its leader answers.
+// ChangesRequest requests the changes of one partition. Only the leader serves it.
 type ChangesRequest struct {
 	Partition uint32
-	// After is the last revision that the caller has, or FromNow.
+	// After is the last revision that the caller has seen, or FromNow.
 	After uint64
 	// Wait is how long the leader may wait for a first change.
 	Wait time.Duration
-	// Key, if it is not nil, is the only key of interest; otherwise those that begin
-	// with Prefix are.
+	// Key, if non-nil, selects a single key. Otherwise the keys that start with Prefix are selected.
 	Key, Prefix []byte
-	// Names: only which keys have changed.
+	// Names requests only the names of the changed keys.
 	Names bool
-	// Bytes is how many bytes of changes the answer should have at most; a single one
-	// may be longer.
+	// Bytes limits the size of the reply. A single change may exceed it.
 	Bytes int
 }
 
-// ChangesArgs makes the arguments of a request.
+// ChangesArgs returns the RINGKV.CHANGES command for r.
 func ChangesArgs(r *ChangesRequest) (*command.Spec, [][]byte) {
 	kind, filter := aboutPrefix, r.Prefix
 	if r.Key != nil {
@@ -71,8 +69,8 @@ func changesWait(args [][]byte) time.Duration {
 
 const maxChangesWait = time.Minute
 
-// goOn tells whether the reply to a request for changes has none, and up to which
-// revision. If so the call becomes the request for what comes after.
+// goOn implements LongPoll.Continue. It reports whether the reply contains no changes, and up to which revision. If so,
+// it rewrites the call to ask for later changes.
 func goOn(c *command.Call) (revision uint64, ok bool) {
 	if c.Out.IsError() {
 		return 0, false
@@ -81,36 +79,34 @@ func goOn(c *command.Call) (revision uint64, ok bool) {
 	if err != nil || len(changes.Changes) > 0 {
 		return 0, false
 	}
-	args := append([][]byte(nil), c.Args...) // the caller's own
+	args := append([][]byte(nil), c.Args...) // do not modify the caller's slice
 	args[2] = strconv.AppendUint(nil, changes.Revision, 10)
 	c.Args = args
 	c.Out.Reset()
 	return changes.Revision, true
 }
 
-// interest returns what a request for changes is about: one key, or all that begin with a
-// prefix.
+// interest implements LongPoll.Interest. It returns the request's key or prefix.
 func interest(c *command.Call) (filters [][]byte, areKeys bool) {
 	return c.Args[5:6], string(c.Args[4]) == aboutKey
 }
 
-// skipTo lets a request for changes that goOn has prepared go on after a later revision,
-// up to which nothing is of interest.
+// skipTo implements LongPoll.SkipTo. It advances a request prepared by continueChanges to revision.
 func skipTo(c *command.Call, revision uint64) {
 	if after, err := strconv.ParseUint(string(c.Args[2]), 10, 64); err == nil && after < revision {
 		c.Args[2] = strconv.AppendUint(nil, revision, 10)
 	}
 }
 
-// RINGKV.CHANGES cursor revision wait kind filter bytes: the revision up to which it
-// tells, then kind, revision, key, value, expireAt and omitted for each change. Splits are of interest to
-// everybody, and have the new partition in place of expireAt.
+// changes implements RINGKV.CHANGES cursor revision wait kind filter bytes. The reply is the last revision it covers,
+// followed by the kind, revision, key, value, expireAt and omitted flag of each change. Splits match every filter and
+// carry the child partition in place of expireAt.
 func changes(c *command.Context, args [][]byte, r *command.Reply) {
 	place, ok := c.Cursor(args[1], r)
 	if !ok {
 		return
 	}
-	if place != 0 { // another one answers for it
+	if place != 0 { // another partition is standing in for the requested one
 		r.Error(command.ClusterDown + " this node does not know the partition yet")
 		return
 	}
@@ -142,11 +138,11 @@ func changes(c *command.Context, args [][]byte, r *command.Reply) {
 	kept := c.Store.Changes(after, func(ch store.Change) bool {
 		switch {
 		case ch.Kind == store.ChangeSplit && names:
-			lost = ch.Revision + 1 // who asks for names follows all keys, and has to look anew where they are
+			lost = ch.Revision + 1 // the caller tracks all keys and must rediscover the partitions
 			return false
 		case ch.Kind == store.ChangeSplit:
 			ch.ExpireAt = int64(ch.Into)
-		case ch.Kind == store.ChangeClear: // it names a database, or none if it is about all
+		case ch.Kind == store.ChangeClear: // the key identifies a database; empty means all databases
 			if len(ch.Key) > 0 && isElsewhere(ch.Key) {
 				return true
 			}
@@ -184,8 +180,8 @@ func changes(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Buf = append(r.Buf, changes.Buf...)
 }
 
-// elementsAt returns the elements that a change left behind, as DecodeElements reads them. They are omitted if
-// there are many, or if the key has changed again: the store keeps none for this.
+// elementsAt returns a collection's elements after a change, encoded for DecodeElements. They are omitted if there are
+// too many, or if the key has changed again, because the store keeps no old versions of collections.
 func elementsAt(c *command.Context, ch *store.Change) (value []byte, omitted bool) {
 	it := c.Item(ch.Key)
 	if it.Version != ch.Revision {
@@ -197,10 +193,10 @@ func elementsAt(c *command.Context, ch *store.Change) (value []byte, omitted boo
 
 const (
 	changeFields = 6
-	// typeShift is where the kind of a change has the type of the value.
+	// typeShift is the bit offset of the value's type within the encoded kind of a change.
 	typeShift = 4
-	// firstChange is added to the kind for the First of some changes, when only names are asked for: builds
-	// that do not ask for them do not know it.
+	// firstChange is the bit of the encoded kind that represents Change.First. It is set only in replies to names-only
+	// requests, because versions that do not send those do not understand it.
 	firstChange = 1 << 3
 )
 
@@ -222,14 +218,14 @@ func appendChange(r *command.Reply, ch *store.Change) {
 	r.BulkString(omitted)
 }
 
-// Changes is what a partition tells.
+// Changes is a decoded RINGKV.CHANGES reply.
 type Changes struct {
-	// Revision is up to where all changes of interest are here.
+	// Revision is the revision up to which all matching changes are included.
 	Revision uint64
-	Changes  []store.Change // they alias the reply
+	Changes  []store.Change // aliases the reply
 }
 
-// DecodeChanges reads the reply to a request for changes, which is no error.
+// DecodeChanges decodes a successful RINGKV.CHANGES reply.
 func DecodeChanges(reply []byte) (*Changes, error) {
 	elements, err := decodeStrings(reply)
 	if err != nil {
@@ -261,12 +257,12 @@ func DecodeChanges(reply []byte) (*Changes, error) {
 	return out, nil
 }
 
-// Compacted tells whether an error reply says that changes are not kept any more, and
-// which is the oldest that is.
+// Compacted reports whether reply is the error for changes that are no longer retained. If so, it returns the oldest
+// retained revision.
 func Compacted(reply []byte) (oldest uint64, ok bool) { return errorNumber(reply, errCompacted) }
 
-// Ahead tells whether an error reply says that the revision that was asked for does not
-// exist yet, and which is the newest.
+// Ahead reports whether reply is the error for a revision that does not exist yet. If so, it returns the latest
+// revision.
 func Ahead(reply []byte) (newest uint64, ok bool) { return errorNumber(reply, errAhead) }
 
 func errorNumber(reply []byte, message string) (uint64, bool) {

@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// OpKind is what an operation does.
+// OpKind is the type of an operation.
 type OpKind uint8
 
 // The operations.
@@ -20,29 +20,28 @@ const (
 	OpIncrement
 )
 
-// Op is one operation of RINGKV.WRITE. Its key and value are arguments of their own;
-// the rest is the operation argument:
+// Op is one operation of RINGKV.WRITE. Its key and value are separate arguments. The other fields are encoded in the
+// operation argument:
 //
 //	+------+-------+-----------+--------+
 //	| kind | flags | ifVersion | number |   18 bytes, little endian
 //	+------+-------+-----------+--------+
 //
-// number is the time to live of a Put in milliseconds (0: for ever) or what an
-// Increment adds.
+// number is the TTL of a Put in milliseconds (0 for none) or the delta of an Increment.
 type Op struct {
 	Kind       OpKind
 	Key, Value []byte
 	// IfVersion is the version that the key must have, if HasVersion is set.
 	IfVersion  uint64
 	HasVersion bool
-	IfAbsent   bool // the key must not be there
+	IfAbsent   bool // the key must not exist
 	KeepTTL    bool
-	Previous   bool // the result tells what the key held before
+	Previous   bool // return the previous value in the result
 	TTL        int64
 	Delta      int64
 }
 
-// wantsValue tells whether the result holds the key's value.
+// wantsValue reports whether the result includes the key's value.
 func (o *Op) wantsValue() bool { return o.Previous || o.Kind == OpGet }
 
 const opBytes = 18
@@ -73,8 +72,7 @@ func (o *Op) encode() []byte {
 	return binary.LittleEndian.AppendUint64(b, uint64(number))
 }
 
-// decodeOp reads the three arguments of an operation. It returns false for what
-// encode does not make.
+// decodeOp decodes the three arguments of an operation. It returns false if they are malformed.
 func decodeOp(key, op, value []byte) (o Op, ok bool) {
 	if len(op) != opBytes || OpKind(op[0]) < OpGet || OpKind(op[0]) > OpIncrement || op[1] >= opPrevious<<1 {
 		return Op{}, false
@@ -94,9 +92,9 @@ func decodeOp(key, op, value []byte) (o Op, ok bool) {
 
 // Modes of RINGKV.WRITE.
 const (
-	modeEach   = 'e' // every operation for itself
+	modeEach   = 'e' // operations succeed or fail independently
 	modeAtomic = 'a' // all or none
-	modeAsk    = 'q' // none: whether all could be
+	modeAsk    = 'q' // only check whether all operations would succeed
 )
 
 func modeOf(atomic bool) byte {
@@ -106,9 +104,9 @@ func modeOf(atomic bool) byte {
 	return modeEach
 }
 
-// WriteArgs makes the arguments of a write of ops on keys of one partition. If atomic
-// is set nothing is written unless every operation can be. If once is not nil nothing is
-// written either if the partition remembers that write.
+// WriteArgs returns the command that executes ops on the keys of one partition. If atomic is set, nothing is written
+// unless every operation succeeds. If once is non-nil, nothing is written if the partition has already executed this
+// write.
 func WriteArgs(ops []Op, atomic bool, once *Once) (*command.Spec, [][]byte) {
 	spec, growing := deleteSpec, writeSpec
 	args := append(make([][]byte, 0, 4+3*len(ops)), nil, []byte{modeOf(atomic)})
@@ -127,8 +125,7 @@ func WriteArgs(ops []Op, atomic bool, once *Once) (*command.Spec, [][]byte) {
 	return spec, args
 }
 
-// decodeWrite reads the mode and the operations of a write. It returns false for what
-// WriteArgs does not make.
+// decodeWrite decodes the mode and operations encoded by WriteArgs. It returns false if they are malformed.
 func decodeWrite(mode []byte, args [][]byte) (atomic bool, ops []Op, ok bool) {
 	if len(mode) != 1 || mode[0] != modeEach && mode[0] != modeAtomic && mode[0] != modeAsk || len(args)%3 != 0 {
 		return false, nil, false
@@ -142,49 +139,46 @@ func decodeWrite(mode []byte, args [][]byte) (atomic bool, ops []Op, ok bool) {
 	return mode[0] != modeEach, ops, true
 }
 
-// OpStatus says how an operation ended.
+// OpStatus is the outcome of an operation.
 type OpStatus uint8
 
 // The statuses.
 const (
 	OpDone OpStatus = iota
-	// OpConditionNotMet: the key has another version, which the result tells.
+	// OpConditionNotMet means that the key has a different version, which is in the result.
 	OpConditionNotMet
 	OpNotInteger
 	OpOverflow
-	// OpSkipped: another operation of an atomic write failed.
+	// OpSkipped means that another operation of an atomic write failed.
 	OpSkipped
-	// OpWrongType: the key holds something else than the operation is for, which the result tells.
+	// OpWrongType means that the key has a different type, which is in the result.
 	OpWrongType
-	// OpNoSuchPlace: the list is not that long.
+	// OpNoSuchPlace means that a list index is out of range.
 	OpNoSuchPlace
-	// OpNoRoom: the key would have too many elements.
+	// OpNoRoom means that the collection would have too many elements.
 	OpNoRoom
-	// OpReady: it was only asked whether the operation could be executed.
+	// OpReady means that the operation passed a dry run.
 	OpReady
 )
 
-// OpResult is what an operation gives:
+// OpResult is the result of an operation. It is encoded as follows, with integers in little-endian order:
 //
 //	+--------+--------------+---------+-------------+----------+-------+
 //	| status | type * 2     | version | itemVersion | expireAt | value |
 //	|        |     + found  |         |             |          |       |
 //	+--------+--------------+---------+-------------+----------+-------+
 //	    1           1            8           8            8        rest
-//
-// little endian.
 type OpResult struct {
 	Status OpStatus
-	// Found tells whether the key was there: before the operation, for writes.
+	// Found reports whether the key existed before the operation.
 	Found bool
-	// Type is that of what the key holds, or held before a write.
+	// Type is the type of the key's value before the operation.
 	Type store.Kind
-	// Version is the new version after a Put or an Increment, and the one that the
-	// key has, or 0, when a condition was not met.
+	// Version is the new version after a Put or an Increment. If a condition failed, it is the key's current version,
+	// or 0.
 	Version uint64
-	// Value, ItemVersion and ExpireAt are what a Get found, what an Increment made,
-	// or what the key held before, if that was asked for. Elements are in Value as
-	// DecodeElements reads them.
+	// Value, ItemVersion and ExpireAt describe the value that a Get read, the value that an Increment produced, or the
+	// previous value if it was requested. For a collection, Value is encoded for DecodeElements.
 	Value       []byte
 	ItemVersion uint64
 	ExpireAt    int64
@@ -219,8 +213,7 @@ func decodeResult(b []byte) (OpResult, error) {
 	}, nil
 }
 
-// DecodeResults reads the reply of RINGKV.READ or RINGKV.WRITE, which is no error.
-// The values alias it.
+// DecodeResults decodes a successful reply to RINGKV.READ or RINGKV.WRITE. The values alias reply.
 func DecodeResults(reply []byte) ([]OpResult, error) {
 	elements, err := decodeStrings(reply)
 	if err != nil {
@@ -235,7 +228,7 @@ func DecodeResults(reply []byte) ([]OpResult, error) {
 	return out, nil
 }
 
-// decodeStrings reads an array of strings, which alias it.
+// decodeStrings decodes an array of bulk strings, which alias reply.
 func decodeStrings(reply []byte) ([][]byte, error) {
 	n, rest, ok := command.ReplyHeader(reply, '*')
 	if !ok || n < 0 || n > int64(len(rest)) {
@@ -256,7 +249,7 @@ func decodeStrings(reply []byte) ([][]byte, error) {
 	return out, nil
 }
 
-// DecodeInt reads a reply that is one integer.
+// DecodeInt decodes an integer reply.
 func DecodeInt(reply []byte) (int64, error) {
 	n, rest, ok := command.ReplyHeader(reply, ':')
 	if !ok || len(rest) > 0 {

@@ -8,31 +8,31 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// collection is the elements of a key, as all types have them. Those that it gives lie in the store's
-// memory until the next change.
+// collection is the interface common to all collection types. Elements obtained from it alias the store's memory and
+// are valid until the next change.
 type collection interface {
 	Len() int
 	Save()
 }
 
-// named is a collection whose elements have names: all but lists.
+// named is a collection whose elements have names, which is every type except list.
 type named interface {
 	collection
 	get(name []byte) (Element, bool)
 	put(e *Element) (isNew bool)
 	remove(name []byte) bool
-	// scan calls f for the next elements from a cursor on, and returns that after them; 0 begins and ends.
+	// scan calls f for the next elements at cursor and returns the next cursor. A scan starts and ends with 0.
 	scan(cursor uint64, f func(Element)) (next uint64)
 }
 
-// ordered is a collection whose elements have places: a list, a sorted set or a stream.
+// ordered is a collection whose elements have indexes: a list, sorted set or stream.
 type ordered interface {
 	collection
 	each(from int, f func(Element) bool)
 	cut(from, n int)
 }
 
-// open opens what a key holds, or a new collection of that type if it does not exist.
+// open opens the collection at key, or an empty one of the given kind if the key does not exist.
 func open(c *command.Context, key []byte, kind store.Kind, it store.Item) collection {
 	switch kind {
 	case store.Hash:
@@ -121,7 +121,7 @@ func (s *sortedSet) each(from int, f func(Element) bool) {
 
 func (s *sortedSet) cut(from, n int) { s.RemoveRange(from, n) }
 
-// stream is entries, whose names are their IDs. They are read here and deleted, and put by XADD alone.
+// stream adapts a stream, using entry IDs as names. Entries can be read and deleted here, but only XADD adds them.
 type stream struct{ keyspace.Stream }
 
 func entryElement(e *keyspace.StreamEntry) Element {
@@ -177,12 +177,12 @@ func (s *stream) cut(from, n int) {
 	}
 }
 
-// page collects elements for a reply, up to a number and about so many bytes.
+// page collects the elements of a reply, up to a count and an approximate size.
 type page struct {
 	kind        store.Kind
 	left, bytes int
-	strict      bool // a single element must not be longer either
-	refused     bool // one was too long
+	strict      bool // the size limit also applies to the first element
+	refused     bool // an element was rejected for its size
 	elements    []byte
 }
 
@@ -190,10 +190,10 @@ func newPage(kind store.Kind, count, bytes int) *page {
 	return &page{kind: kind, left: count, bytes: bytes}
 }
 
-// full tells whether nothing more should be added.
+// full reports whether the page has reached one of its limits.
 func (p *page) full() bool { return p.left <= 0 || p.bytes <= 0 }
 
-// fits tells whether an element may be added: one that is the first may be longer than the page.
+// fits reports whether e may be added. Unless the page is strict, the first element may exceed the size limit.
 func (p *page) fits(e *Element) bool {
 	isShort := e.size() <= p.bytes || len(p.elements) == 0 && !p.strict
 	p.refused = p.refused || !isShort
@@ -206,7 +206,7 @@ func (p *page) add(e Element) {
 	p.elements = appendElement(p.elements, p.kind, &e)
 }
 
-// clone is for an element that outlives a change of the store.
+// clone returns a copy of e that remains valid when the store changes.
 func (e Element) clone() Element {
 	e.Name, e.Value = bytes.Clone(e.Name), bytes.Clone(e.Value)
 	return e

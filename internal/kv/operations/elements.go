@@ -11,45 +11,43 @@ import (
 
 // Limits of one request for elements.
 const (
-	// MaxElements is how many elements a request may put or delete.
+	// MaxElements is the maximum number of elements that a request may put or delete.
 	MaxElements = MaxOperations
-	// PageElements and PageBytes are what a reply has at most; a single element may be longer.
+	// PageElements and PageBytes limit the size of a reply. A single element may exceed PageBytes.
 	PageElements = 1000
 	PageBytes    = 1 << 20
 )
 
-// Element is one of those that a hash, a list, a set, a sorted set or a stream has.
+// Element is an element of a hash, list, set, sorted set or stream.
 type Element struct {
 	// Name is the field of a hash, the member of a set or sorted set, or the ID of a stream's entry.
 	Name []byte
-	// Value is what the field of a hash holds, or the element of a list.
+	// Value is the value of a hash field or list element.
 	Value []byte
-	// Score is that of a member of a sorted set.
+	// Score is the score of a sorted set member.
 	Score float64
-	// ExpireAt is when the field of a hash ceases to exist, in milliseconds since the Unix epoch; 0: never.
+	// ExpireAt is the expiry time of a hash field in milliseconds since the Unix epoch, or 0 for none.
 	ExpireAt int64
-	// Fields are those of a stream's entry.
+	// Fields holds the fields of a stream entry.
 	Fields []Element
 }
 
-// size is about how many bytes an element takes in a reply.
+// size estimates the encoded size of e.
 func (e *Element) size() int { return len(e.Name) + len(e.Value) + 16 }
 
-// Elements is what a result tells about a collection.
+// Elements is the decoded result of an operation on a collection.
 type Elements struct {
-	// Length is how many elements the key has: after the change, for writes.
+	// Length is the number of elements in the collection after the operation.
 	Length uint64
-	// Changed is how many elements are new, or were deleted.
+	// Changed is the number of elements added or deleted.
 	Changed uint64
-	// Next is where another read goes on; 0: there is nothing more.
+	// Next is the position of the next page, or 0 if this is the last.
 	Next     uint64
 	Elements []Element
 }
 
-// An element is the length of its name, the name, the length of its value, the value, and for hashes
-// and sorted sets eight bytes: when the field expires, or the score.
-//
-// The value of a stream's entry is its fields, written in the same way.
+// appendElement appends the encoding of e: its length-prefixed name and value, followed by an 8-byte expiry time for a
+// hash or score for a sorted set. The value of a stream entry is its fields, encoded in the same way.
 func appendElement(b []byte, kind store.Kind, e *Element) []byte {
 	b = append(binary.AppendUvarint(b, uint64(len(e.Name))), e.Name...)
 	b = append(binary.AppendUvarint(b, uint64(len(e.Value))), e.Value...)
@@ -69,7 +67,7 @@ func appendElements(b []byte, kind store.Kind, elements []Element) []byte {
 	return b
 }
 
-// decodeElements reads what appendElements wrote. The elements alias it.
+// decodeElements decodes the output of appendElements. The elements alias b.
 func decodeElements(b []byte, kind store.Kind) (out []Element, ok bool) {
 	next := func() []byte {
 		n, size := binary.Uvarint(b)
@@ -102,7 +100,7 @@ func decodeElements(b []byte, kind store.Kind) (out []Element, ok bool) {
 	return out, ok
 }
 
-// encode makes the value of a result: three numbers, then the elements.
+// encode returns the value of a result: Length, Changed and Next, followed by the encoded elements.
 func (e *Elements) encode(elements []byte) []byte {
 	b := make([]byte, 0, 3*binary.MaxVarintLen64+len(elements))
 	for _, n := range []uint64{e.Length, e.Changed, e.Next} {
@@ -111,7 +109,7 @@ func (e *Elements) encode(elements []byte) []byte {
 	return append(b, elements...)
 }
 
-// DecodeElements reads what the result of a command for elements tells. They alias it.
+// DecodeElements decodes the result of a collection command. The elements alias r.Value.
 func DecodeElements(r *OpResult) (*Elements, error) {
 	out, b := &Elements{}, r.Value
 	for _, n := range []*uint64{&out.Length, &out.Changed, &out.Next} {
@@ -128,29 +126,29 @@ func DecodeElements(r *OpResult) (*Elements, error) {
 	return out, nil
 }
 
-// ElementsQuery says which elements of a key to read: those with names, if there are any, or a page.
+// ElementsQuery selects a page of a collection, or of the requested names if there are any.
 type ElementsQuery struct {
-	// From is where the page begins: 0, or what Next of the page before was. For lists and sorted sets
-	// it is the number of an element, and a negative one counts from the end; with names, of a name.
+	// From is the start of the page: 0, or Next from the previous page. For lists and sorted sets it is an element
+	// index, and negative values count from the end. If names are given, it is an index into them.
 	From int64
-	// Count is how many elements to return at most.
+	// Count is the maximum number of elements to return.
 	Count int64
-	// Loose: a sorted set need not be in its order. Then no change between two pages hides a member that
-	// is there all the time.
+	// Loose allows a sorted set to be returned in any order. In exchange, changes between pages cannot hide a member
+	// that exists throughout.
 	Loose bool
 }
 
-// GetElementsArgs makes the arguments of a read of elements.
+// GetElementsArgs returns the command that reads elements of key.
 func GetElementsArgs(key []byte, q ElementsQuery, names ...[]byte) (*command.Spec, [][]byte) {
 	return getElementsSpec, append([][]byte{[]byte(getElementsSpec.Name), key, encodeFixed(&q)}, names...)
 }
 
-// encodeFixed and decodeFixed are for structs of numbers, which the log and other nodes have in their
-// order, little endian.
+// encodeFixed encodes a fixed-size struct in field order, little endian, for the log and for other nodes. decodeFixed
+// is its inverse.
 func encodeFixed(v any) []byte {
 	b, err := binary.Append(nil, binary.LittleEndian, v)
 	if err != nil {
-		panic(err) // v has a field without a size
+		panic(err) // v has a variable-size field
 	}
 	return b
 }
@@ -160,7 +158,7 @@ func decodeFixed(b []byte, v any) bool {
 	return err == nil && n == len(b)
 }
 
-// RINGKV.ELEMENTS.GET key query [name ...]: an array of an OpResult.
+// getElements implements RINGKV.ELEMENTS.GET key query [name ...]. The reply is an array of one OpResult.
 func getElements(c *command.Context, args [][]byte, r *command.Reply) {
 	var q ElementsQuery
 	if !decodeFixed(args[2], &q) {
@@ -180,7 +178,7 @@ func getElements(c *command.Context, args [][]byte, r *command.Reply) {
 	result.append(r)
 }
 
-// read returns the value of the result.
+// read executes the query and returns the encoded Elements.
 func (q *ElementsQuery) read(from collection, kind store.Kind, names [][]byte) []byte {
 	p := newPage(kind, int(min(max(q.Count, 0), PageElements)), PageBytes)
 	told := Elements{Length: uint64(from.Len())}
@@ -189,7 +187,7 @@ func (q *ElementsQuery) read(from collection, kind store.Kind, names [][]byte) [
 	switch {
 	case len(names) > 0 && isNamed:
 		told.Next = uint64(readNamed(byName, names, placeIn(q.From, len(names)), p))
-	case len(names) > 0: // a list has none
+	case len(names) > 0: // list elements have no names
 	case isOrdered && !(q.Loose && isNamed):
 		first := placeIn(q.From, from.Len())
 		next := first
@@ -217,8 +215,8 @@ func (q *ElementsQuery) read(from collection, kind store.Kind, names [][]byte) [
 	return told.encode(p.elements)
 }
 
-// readNamed adds the elements with names to a page, from number next of them on, and returns that after
-// the last; 0: there is none.
+// readNamed adds the elements for names[next:] to p. It returns the index of the first name that did not fit, or 0 if
+// all did.
 func readNamed(from named, names [][]byte, next int, p *page) int {
 	for p.left = len(names); next < len(names); next++ {
 		e, found := from.get(names[next])
@@ -232,7 +230,7 @@ func readNamed(from named, names [][]byte, next int, p *page) int {
 	return 0
 }
 
-// placeIn returns the number of an element, of which a negative one counts from the end. It is not below 0.
+// placeIn resolves an index that counts from the end if negative, and clamps it to [0, length].
 func placeIn(at int64, length int) int {
 	if at < 0 {
 		at = max(0, at+int64(length))

@@ -12,7 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// runElements runs a command for elements and returns its result.
+// runElements runs a collection command and returns its result.
 func runElements(t *testing.T, c *command.Context, spec *command.Spec, args [][]byte) (*OpResult, *Elements) {
 	t.Helper()
 	var r command.Reply
@@ -33,7 +33,7 @@ func change(t *testing.T, c *command.Context, o ElementsOp, elements ...Element)
 	return runElements(t, c, spec, args)
 }
 
-// TestPagesHaveAllElementsOnce: however long they are, and however many.
+// TestPagesHaveAllElementsOnce pages through collections with many elements, some of them large.
 func TestPagesHaveAllElementsOnce(t *testing.T) {
 	for _, kind := range []store.Kind{store.Hash, store.List, store.Set, store.SortedSet} {
 		for _, loose := range []bool{false, true} {
@@ -41,7 +41,7 @@ func TestPagesHaveAllElementsOnce(t *testing.T) {
 			var elements []Element
 			for i := range 2300 {
 				name := fmt.Append(nil, i)
-				if i%500 == 0 { // three of them are a page
+				if i%500 == 0 { // three of these fill a page
 					name = append(name, bytes.Repeat([]byte("x"), 400_000)...)
 				}
 				e := Element{Name: name}
@@ -75,7 +75,7 @@ func TestPagesHaveAllElementsOnce(t *testing.T) {
 	}
 }
 
-// TestChangesThatCannotBeMadeChangeNothing: and those that can leave no empty key.
+// TestChangesThatCannotBeMadeChangeNothing also checks that successful writes leave no empty key behind.
 func TestChangesThatCannotBeMadeChangeNothing(t *testing.T) {
 	c := newContext()
 	field := Element{Name: []byte("n"), Value: fmt.Append(nil, math.MaxInt64)}

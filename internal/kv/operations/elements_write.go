@@ -10,41 +10,41 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// Place says where a list gets elements.
+// Place specifies where a Put adds elements to a list.
 type Place uint8
 
-// The places.
+// The insert modes.
 const (
 	AtTheEnd  Place = iota
-	Before          // before number At
-	InPlaceOf       // in the place of those from number At on
+	Before          // insert before index At
+	InPlaceOf       // replace the elements starting at index At
 )
 
-// ElementsOp changes elements of one key, all at one moment. It needs no more than numbers; the rest are
-// arguments of their own (see ElementsArgs). The log has its fields in this order.
+// ElementsOp is an atomic change to the elements of one key. It holds only fixed-size fields; the key and elements are
+// separate arguments (see ElementsArgs). The field order is part of the log format.
 type ElementsOp struct {
 	Kind OpKind // OpPut, OpDelete or OpIncrement
-	// Type is what the key must hold, and what a Put or an Increment makes if there is no such key. Of a
-	// Delete String stands for any.
+	// Type is the type that the key must have, and the type that a Put or Increment creates if the key is missing. For
+	// a Delete, String matches any collection type.
 	Type store.Kind
-	// Replace: a Put leaves nothing of what the key held.
+	// Replace makes a Put discard the key's previous value.
 	Replace    bool
 	HasVersion bool
 	IfAbsent   bool
 	IfVersion  uint64
-	TTL        int64 // of a Put, in milliseconds; 0: the key's own, or for ever
-	// Place and At say where a list gets elements. At is also from where on a Delete without names takes
-	// Count elements out. A negative one counts from the end.
+	TTL        int64 // for a Put, in milliseconds; 0 keeps the key's TTL, if any
+	// Place and At specify where a Put adds elements to a list. A Delete without names removes Count elements starting
+	// at At. A negative At counts from the end.
 	Place     Place
 	At, Count int64
-	Previous  bool // the result has the elements that a Delete took out
+	Previous  bool // return the deleted elements in the result
 	// Delta and Score are what an Increment adds to the field of a hash or to a member's score.
 	Delta int64
 	Score float64
 }
 
-// ElementsArgs makes the arguments of a change. elements are those to put, or have the names of those
-// to delete or to increment. With an idempotency key, which is not empty, it is executed once.
+// ElementsArgs returns the command that applies o to key. elements holds the elements to put, or the names of those to
+// delete or increment. With a non-empty idempotencyKey, the command is executed at most once.
 func ElementsArgs(key []byte, o ElementsOp, elements []Element, idempotencyKey string) (*command.Spec, [][]byte) {
 	spec := changeElementsSpec
 	if o.Kind == OpDelete {
@@ -53,7 +53,7 @@ func ElementsArgs(key []byte, o ElementsOp, elements []Element, idempotencyKey s
 	args := [][]byte{[]byte(spec.Name), key, encodeFixed(&o), appendElements(nil, o.elementType(), elements)}
 	if idempotencyKey != "" {
 		id, asked := sha256.Sum256([]byte(idempotencyKey)), sha256.New()
-		o.Type = o.elementType() // that of a Delete depends on what the key holds by now
+		o.Type = o.elementType() // a Delete's Type depends on the current value, so it may differ on a retry
 		for _, part := range [][]byte{args[0], key, encodeFixed(&o), args[3]} {
 			asked.Write(binary.LittleEndian.AppendUint64(nil, uint64(len(part))))
 			asked.Write(part)
@@ -63,7 +63,7 @@ func ElementsArgs(key []byte, o ElementsOp, elements []Element, idempotencyKey s
 	return spec, args
 }
 
-// elementType says how the elements are encoded: those of a Delete have nothing but names.
+// elementType returns the kind with which the elements are encoded. The elements of a Delete have only names.
 func (o *ElementsOp) elementType() store.Kind {
 	if o.Kind == OpDelete {
 		return store.String
@@ -71,7 +71,8 @@ func (o *ElementsOp) elementType() store.Kind {
 	return o.Type
 }
 
-// RINGKV.ELEMENTS.CHANGE key change elements [id fingerprint]: an array of an OpResult.
+// changeElements implements RINGKV.ELEMENTS.CHANGE key change elements [id fingerprint]. The reply is an array of one
+// OpResult.
 func changeElements(c *command.Context, args [][]byte, r *command.Reply) {
 	var o ElementsOp
 	if !decodeFixed(args[2], &o) || o.Type > store.SortedSet {
@@ -103,7 +104,7 @@ func changeElements(c *command.Context, args [][]byte, r *command.Reply) {
 	})
 }
 
-// execute changes the key. Elements that it returns come onto the page.
+// execute applies o to key and adds the elements to be returned to p.
 func (o *ElementsOp) execute(c *command.Context, key []byte, elements []Element, p *page) OpResult {
 	it := c.Item(key)
 	condition := Op{Kind: OpDelete, HasVersion: o.HasVersion, IfVersion: o.IfVersion, IfAbsent: o.IfAbsent}
@@ -142,7 +143,7 @@ func (o *ElementsOp) execute(c *command.Context, key []byte, elements []Element,
 	x.Save()
 	switch told.Length = uint64(x.Len()); {
 	case o.Replace && told.Length == 0:
-		c.Store.Delete(key) // all fields that it was to have had expired
+		c.Store.Delete(key) // all new fields had already expired
 	case o.TTL > 0 && told.Length > 0:
 		c.Store.SetExpiry(key, expiryOf(c, &Op{TTL: o.TTL}, it))
 	}
@@ -152,7 +153,7 @@ func (o *ElementsOp) execute(c *command.Context, key []byte, elements []Element,
 	return result
 }
 
-// put puts elements and returns how many there are more.
+// put stores elements and returns how many of them are new.
 func (o *ElementsOp) put(c *command.Context, x collection, elements []Element) (added uint64, _ OpStatus) {
 	if l, ok := x.(*list); ok {
 		return o.putInto(l, elements)
@@ -190,8 +191,8 @@ func (o *ElementsOp) putInto(l *list, elements []Element) (added uint64, _ OpSta
 	return added, OpDone
 }
 
-// delete takes elements out, by name or by place, and returns how many. If they are to be returned it
-// takes no more than fit onto the page.
+// delete removes elements by name or index and returns their number. If they are to be returned, it removes only as
+// many as fit in p.
 func (o *ElementsOp) delete(x collection, elements []Element, p *page) (deleted uint64) {
 	take := func(e Element) bool {
 		if o.Previous {
@@ -224,7 +225,7 @@ func (o *ElementsOp) delete(x collection, elements []Element, p *page) (deleted 
 	return deleted
 }
 
-// increment adds to the field of a hash or to a member's score, and returns the element as it is then.
+// increment adds to a hash field or a member's score, and adds the updated element to p.
 func (o *ElementsOp) increment(x collection, elements []Element, p *page) OpStatus {
 	n, ok := x.(named)
 	if !ok || len(elements) != 1 {

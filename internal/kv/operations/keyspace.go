@@ -5,30 +5,30 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// PartitionKeys is what a partition's leader counts of its keys in a database.
+// PartitionKeys holds the key statistics of one database in one partition, as reported by the leader.
 type PartitionKeys struct {
 	Partition uint32
 	Database  int
-	// Keys is how many there are and Expiring how many of them expire; keys whose time is over
-	// count until they are deleted. MeanTTL is how long the latter have left, in milliseconds.
+	// Keys is the number of keys, and Expiring the number with a TTL. Expired keys are counted until they are deleted.
+	// MeanTTL is the mean remaining TTL in milliseconds.
 	Keys, Expiring, MeanTTL int64
-	// Ended is how many keys, of all databases, have expired and were deleted since revision Since of
-	// the partition, at which the leader's copy was made. Database 0 has it.
+	// Ended is the number of expired keys deleted from all databases since revision Since, at which the leader's
+	// replica was created. It is reported with database 0.
 	Ended, Since int64
 }
 
 const (
-	// partitionKeysFields is how many integers a PartitionKeys is on its way.
+	// partitionKeysFields is the number of integers in an encoded PartitionKeys.
 	partitionKeysFields = 6
-	// databaseShift is where the first of them has the database, above the partition. Builds that know
-	// no databases take it for another partition, so that their sum is right.
+	// databaseShift is the bit offset of the database in the first integer, above the partition. Versions without
+	// databases see it as another partition, so their totals are still correct.
 	databaseShift = 24
 )
 
 // CountKeys returns the command that counts the keys of all partitions.
 func CountKeys() (*command.Spec, [][]byte) { return keyspaceSpec, [][]byte{[]byte(keyspaceSpec.Name)} }
 
-// RINGKV.KEYSPACE
+// countKeys implements RINGKV.KEYSPACE.
 func countKeys(c *command.Context, _ [][]byte, r *command.Reply) {
 	ended, since := c.Store.EndedKeys()
 	var fields []int64
@@ -47,7 +47,7 @@ func countKeys(c *command.Context, _ [][]byte, r *command.Reply) {
 	}
 }
 
-// ParseKeyspace reads the reply of RINGKV.KEYSPACE for any number of partitions.
+// ParseKeyspace decodes the reply to RINGKV.KEYSPACE for any number of partitions.
 func ParseKeyspace(reply []byte) ([]PartitionKeys, bool) {
 	n, ok := command.Integers(reply)
 	if !ok || len(n)%partitionKeysFields != 0 {

@@ -7,22 +7,21 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// A cluster client scans node by node, and puts together what each says. Leaders
-// change meanwhile: so that no key is missed, a node scans the partitions that it
-// leads and those that it has led since the scan began. Which those are it can tell
-// from the cursor:
+// A cluster client scans each node separately and combines the results. Leadership can move during the scan, so to
+// avoid missing keys a node scans every partition that it leads or has led since the scan started. The start time is
+// encoded in the cursor:
 //
 //	52        46 45                32 31 30    27 26         0
 //	+-----------+--------------------+--+--------+------------+
-//	|   began   |     partition      | F| began  |  position  |
+//	|   start   |     partition      | F| start  |  position  |
 //	+-----------+--------------------+--+--------+------------+
 //
-// Without F, as builds up to 888013c have it, only the upper bits say when the scan
-// began: in ScanUnits since 1970, modulo 128, so a scan may take 21 hours. Its first
-// hour has F: then all bits together say it in fineUnits, and the client may pause for
-// another hour. So a node need not go back further than the scan to be sure.
+// If F is clear, as in all cursors of versions up to 888013c, only the upper bits hold the start time, in ScanUnits
+// since 1970 modulo 128, so a scan may take 21 hours. F is set during the first hour of a scan. Both fields then hold
+// the start time in fineUnits, which leaves the client another hour to pause. The finer unit keeps a node from scanning
+// partitions that it lost well before the scan started.
 
-// ScanUnit is how precisely the cursor of a long scan says when it began.
+// ScanUnit is the resolution of the start time in the cursor of a long scan.
 const ScanUnit = 10 * time.Minute
 
 const (
@@ -36,19 +35,19 @@ const (
 	fineBit       = 1 << (command.CursorBits - 1)
 )
 
-// NodeCursor is where the scan of a node is.
+// NodeCursor is the position of a scan over one node.
 type NodeCursor struct {
-	// Began is when the scan began, in milliseconds since the Unix epoch. It may be
-	// earlier by what the cursor does not say.
+	// Began is the start time of the scan in milliseconds since the Unix epoch, rounded down to the cursor's
+	// resolution.
 	Began     int64
 	Partition uint32
-	Position  uint64 // in the partition; 0 at its beginning
+	Position  uint64 // the store cursor; 0 at the start of the partition
 
-	long bool // it has lost F
+	long bool // encode without F
 }
 
-// ParseNodeCursor reads the cursor of a scan that goes on at now (milliseconds since
-// the Unix epoch). begins tells that it is a new scan.
+// ParseNodeCursor parses a node scan cursor at time now, in milliseconds since the Unix epoch. isNew reports whether
+// the cursor starts a new scan.
 func ParseNodeCursor(arg []byte, now int64) (c NodeCursor, begins, ok bool) {
 	n, ok := command.ParseCursor(arg)
 	if !ok || n >= 1<<(command.CursorBits+partitionBits+beganBits) {
@@ -79,9 +78,9 @@ func (c NodeCursor) encode() uint64 {
 	return began>>beganLowBits<<(command.CursorBits+partitionBits) | fineBit | began&(1<<beganLowBits-1)<<positionBits | place
 }
 
-// ScanPart makes the call that scans a partition for c, a SCAN at cursor at. When it
-// is complete so is c, with a cursor that goes on in the partition or, after its
-// end, in the one that next returns; false ends the scan.
+// ScanPart returns the call that scans one partition for c, a SCAN positioned at the cursor at. When that call
+// completes, so does c, with a cursor that continues in the same partition or, at its end, in the one returned by next.
+// The scan ends if next returns false.
 func ScanPart(c *command.Call, at NodeCursor, next func(after uint32) (uint32, bool)) *command.Call {
 	args := append([][]byte(nil), c.Args...)
 	args[1] = strconv.AppendUint(nil, uint64(at.Partition)<<command.CursorBits|at.Position, 10)
@@ -117,7 +116,7 @@ func ScanPart(c *command.Call, at NodeCursor, next func(after uint32) (uint32, b
 	return part
 }
 
-// EmptyScan completes a SCAN of a node that has no partition to look at.
+// EmptyScan completes a SCAN on a node that has no partition to scan.
 func EmptyScan(c *command.Call) {
 	c.Out.Array(2)
 	c.Out.BulkString("0")

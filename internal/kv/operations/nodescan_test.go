@@ -28,7 +28,7 @@ func TestACursorSaysWhenTheScanOfTheNodeBegan(t *testing.T) {
 		require.LessOrEqual(t, next.Began, began)
 		require.Greater(t, next.Began, began-early.Milliseconds(), after)
 	}
-	// A long scan goes on in larger units, as those of an older build do.
+	// A long scan switches to the coarse unit that older versions use.
 	c, _, _ = ParseNodeCursor(strconv.AppendUint(nil, c.encode(), 10), began+2*time.Hour.Milliseconds())
 	for hours := range int64(20) {
 		c, _, ok = ParseNodeCursor(strconv.AppendUint(nil, c.encode(), 10), began+(2+hours/2)*time.Hour.Milliseconds())

@@ -10,30 +10,30 @@ import (
 )
 
 const (
-	// OnceFor is for how long the answer to a write with an idempotency key is remembered
-	// at most: see also store.AnswersBytes. It is part of what the command means.
+	// OnceFor is the maximum time for which the reply to a write with an idempotency key is retained; see also
+	// store.IdempotencyBytes. It is part of the command's semantics.
 	OnceFor = 24 * time.Hour
-	// MaxOperations is how many operations such a write may have. Each gives a result with a
-	// number of 20 digits at most, if no value.
+	// MaxOperations limits the number of operations in such a write. That bounds the stored reply, since a result
+	// without a requested value holds at most a 20-digit number.
 	MaxOperations = 10_000
-	// maxOnceBytes bounds the values in the answer to such a write in each partition.
+	// maxOnceBytes limits the total size of the values in the stored reply, per partition.
 	maxOnceBytes = 64 << 10
 
-	// errKeyReused is the error for an idempotency key that came with another write.
+	// errKeyReused is the error for an idempotency key that was already used for a different write.
 	errKeyReused = "KEYREUSED the idempotency key has been used for another write"
-	// ErrOnceTooLong is the error for answers that are too long to be remembered.
+	// ErrOnceTooLong is the error for a reply that is too long to store.
 	ErrOnceTooLong = "TOOLONG the requested values exceed 64 KiB in total, the limit for a write with an idempotency key: request " +
 		"fewer values"
 )
 
-// Once names a write that is to be executed once, however often it is sent.
+// Once identifies a write that must be executed at most once, however often it is sent.
 type Once struct {
 	id    store.RequestID
 	asked store.Fingerprint
 }
 
-// NewOnce names the write of all ops by a key of the client's. The parts of one write, in
-// several partitions, have the same name.
+// NewOnce derives the identity of a write from the client's idempotency key and all of its operations. The parts of a
+// cross-partition write share one identity.
 func NewOnce(key string, ops []Op, atomic bool) *Once {
 	id := sha256.Sum256([]byte(key))
 	asked := sha256.New()
@@ -48,8 +48,8 @@ func NewOnce(key string, ops []Op, atomic bool) *Once {
 	return &Once{id: store.RequestID(id[:]), asked: store.Fingerprint(asked.Sum(nil))}
 }
 
-// RINGKV.WRITEONCE mode id fingerprint (key operation value)...: RINGKV.WRITE, unless the
-// partition remembers the request; then it is what that was answered.
+// writeOnce implements RINGKV.WRITEONCE mode id fingerprint (key operation value).... It is like RINGKV.WRITE, except
+// that a request that the partition has already executed gets its stored reply.
 func writeOnce(c *command.Context, args [][]byte, r *command.Reply) {
 	atomic, ops, ok := decodeWrite(args[1], args[4:])
 	if !ok || len(ops) > MaxOperations {
@@ -70,8 +70,8 @@ func writeOnce(c *command.Context, args [][]byte, r *command.Reply) {
 	})
 }
 
-// onlyOnce adds the answer that the partition remembers for a request. If there is none it lets do make
-// one, and remembers that; do returns false if it has refused the request instead.
+// onlyOnce writes the stored reply for a request to r. If there is none, it calls do to produce the reply and stores
+// it. do returns false if it rejected the request instead.
 func onlyOnce(c *command.Context, name, fingerprint []byte, r *command.Reply, do func(answer *command.Reply) bool) {
 	if len(name) != len(store.RequestID{}) || len(fingerprint) != len(store.Fingerprint{}) {
 		r.Error(command.ErrSyntax)

@@ -23,9 +23,9 @@ func runOnce(t require.TestingT, c *command.Context, key string, ops []Op, atomi
 	return string(r.Buf)
 }
 
-// TestAWriteWithAnIdempotencyKeyIsExecutedOnce: sent again it gives the same answer and
-// changes nothing, refusals included, also on a store that came from a snapshot. What it
-// does the first time is what it does without a key.
+// TestAWriteWithAnIdempotencyKeyIsExecutedOnce checks that the first attempt behaves like a write without a key, and
+// that a retry returns the same reply and changes nothing. That includes failed writes and stores restored from a
+// snapshot.
 func TestAWriteWithAnIdempotencyKeyIsExecutedOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := newContext()
@@ -95,8 +95,8 @@ func TestAnIdempotencyKeyWithAnotherWriteIsRefused(t *testing.T) {
 	require.Equal(t, first, runOnce(t, c, "key", []Op{put}, false))
 }
 
-// TestAnIdempotencyKeyIsForgottenAfterADay, counted by the times that leaders gave, so that
-// all replicas agree.
+// TestAnIdempotencyKeyIsForgottenAfterADay checks that keys expire after a day, measured in log timestamps so that all
+// replicas agree.
 func TestAnIdempotencyKeyIsForgottenAfterADay(t *testing.T) {
 	c := newContext()
 	add := []Op{{Kind: OpIncrement, Key: []byte("n"), Delta: 1}}
@@ -119,7 +119,7 @@ func TestAnAnswerTooLongToRememberIsRefusedBeforehand(t *testing.T) {
 	require.Equal(t, "-"+ErrOnceTooLong+"\r\n", reply)
 	require.Equal(t, before, c.Store.Hash())
 
-	// The longest that is not refused can be remembered.
+	// The longest accepted reply can be stored.
 	c.Store.Set([]byte("k"), make([]byte, maxOnceBytes), 0)
 	c.Store.Set([]byte("n"), fmt.Append(nil, math.MinInt64+MaxOperations), 0)
 	ops := []Op{{Kind: OpGet, Key: []byte("k")}}
@@ -131,8 +131,8 @@ func TestAnAnswerTooLongToRememberIsRefusedBeforehand(t *testing.T) {
 	require.Equal(t, reply, runOnce(t, c, "long", ops, true))
 }
 
-// FuzzWriteOnce applies any command to two stores with the same past, one of which came
-// from a snapshot: each gives one well-formed reply, the same, and so does a repetition.
+// FuzzWriteOnce applies an arbitrary command, restores the store from a snapshot, and applies the command again. The
+// reply must be well formed and the same both times.
 func FuzzWriteOnce(f *testing.F) {
 	for _, ops := range [][]Op{
 		{{Kind: OpPut, Key: []byte("k"), Value: []byte("v"), TTL: 5}},

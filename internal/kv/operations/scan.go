@@ -10,15 +10,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// ScanArgs makes the arguments of a scan of the keys that begin with prefix. It goes
-// on at cursor (0: the beginning), looks at about count keys and gives values of up
-// to so many bytes together.
+// ScanArgs returns the command that scans the keys with the given prefix. It starts at cursor (0 for a new scan),
+// visits about count keys, and returns at most valueBytes of values.
 func ScanArgs(cursor uint64, prefix []byte, count, valueBytes int) (*command.Spec, [][]byte) {
 	return scanSpec, [][]byte{[]byte(scanSpec.Name), strconv.AppendUint(nil, cursor, 10), prefix,
 		strconv.AppendInt(nil, int64(count), 10), strconv.AppendInt(nil, int64(valueBytes), 10)}
 }
 
-// ReadArgs makes the arguments of a read of keys.
+// ReadArgs returns the command that reads keys.
 func ReadArgs(keys ...[]byte) (*command.Spec, [][]byte) {
 	return readSpec, append([][]byte{[]byte(readSpec.Name)}, keys...)
 }
@@ -26,14 +25,14 @@ func ReadArgs(keys ...[]byte) (*command.Spec, [][]byte) {
 // ScannedKey is a key that a scan found.
 type ScannedKey struct {
 	Key []byte
-	// Item is what the key holds. Its value is missing when the bytes were used up.
+	// Item describes the key. Its value is omitted if it exceeds the remaining byte limit.
 	Item OpResult
-	// Whole tells whether the value is there.
+	// Whole reports whether Item includes the value.
 	Whole bool
 }
 
-// RINGKV.SCAN cursor prefix count bytes: the next cursor as SCAN gives it, then for
-// each key the key, an OpResult, and whether the value is in it (1) or not (0).
+// scan implements RINGKV.SCAN cursor prefix count bytes. The reply is the next cursor, as in SCAN, followed for each
+// key by its name, an OpResult, and 1 or 0 depending on whether the value is included.
 func scan(c *command.Context, args [][]byte, r *command.Reply) {
 	place, ok := c.Cursor(args[1], r)
 	if !ok {
@@ -79,7 +78,8 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Raw(items.Buf)
 }
 
-// scanned is the result of a Get or a read of all elements, whole if the value has up to so many bytes.
+// scanned returns the result for one key. It includes the string value or all elements if they fit in limit bytes, and
+// reports whether they did.
 func scanned(c *command.Context, key []byte, it store.Item, most int64) (result OpResult, isWhole bool) {
 	result = OpResult{Found: true, Type: it.Kind, Version: it.Version, ItemVersion: it.Version, ExpireAt: it.ExpireAt}
 	switch {
@@ -97,8 +97,8 @@ func scanned(c *command.Context, key []byte, it store.Item, most int64) (result 
 	return result, true
 }
 
-// DecodeScan reads the reply of RINGKV.SCAN, which is no error: the cursor to go on
-// with, 0 at the end of the cluster, and the keys. They alias the reply.
+// DecodeScan decodes a successful RINGKV.SCAN reply. next is 0 once the whole cluster has been scanned. The keys alias
+// reply.
 func DecodeScan(reply []byte) (next uint64, keys []ScannedKey, err error) {
 	elements, err := decodeStrings(reply)
 	if err != nil {

@@ -7,14 +7,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// maxSettingBytes is how long a setting may be.
+// maxSettingBytes limits the combined length of a setting's name and value.
 const maxSettingBytes = 1 << 10
 
-// Packing are settings that clients can change, with their defaults: see keyspace.Packing.
+// Packing maps the encoding settings that clients can change to their defaults; see keyspace.EncodingDefaults.
 var Packing = keyspace.Packing
 
-// SetSetting returns the command that has all partitions keep a setting of the cluster, for whoever
-// leads them. "" takes it away.
+// SetSetting returns the command that stores a cluster setting in every partition, so that any leader has it. An empty
+// value deletes the setting.
 func SetSetting(name, value string) (*command.Spec, [][]byte) {
 	return setSettingSpec, [][]byte{[]byte(setSettingSpec.Name), []byte(name), []byte(value)}
 }

@@ -1,5 +1,5 @@
-// Package operations has the commands of nodes: those that HTTP and gRPC calls are made of, and those
-// by which nodes ask each other. Each comes with functions that make its arguments and read its reply.
+// Package operations implements the internal commands behind the HTTP and gRPC APIs and those that nodes send to each
+// other. Each command has functions that encode its arguments and decode its reply.
 package operations
 
 import (
@@ -7,8 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
-// Commands are what the HTTP and gRPC API is made of, and what nodes ask each other. Redis clients
-// cannot use them.
+// Commands lists the commands of this package. They are not available to Redis clients.
 var Commands = []*command.Spec{
 	readSpec, writeSpec, deleteSpec, writeOnceSpec, deleteOnceSpec, scanSpec, changesSpec, keyspaceSpec, getUsersSpec, setUsersSpec,
 	getElementsSpec, changeElementsSpec, deleteElementsSpec, setSettingSpec, getSettingsSpec,
@@ -27,7 +26,8 @@ var (
 	deleteSpec = writing(command.Spec{Name: "ringkv.delete", Run: write}, 2)
 	// RINGKV.WRITEONCE mode id fingerprint key operation value [key operation value ...]
 	writeOnceSpec = writing(command.Spec{Name: "ringkv.writeonce", Flags: command.DenyOOM, Run: writeOnce}, 4)
-	// RINGKV.DELETEONCE is RINGKV.WRITEONCE for operations that need no memory but for their answer, which is bounded.
+	// RINGKV.DELETEONCE is RINGKV.WRITEONCE for operations that need no memory except for their stored reply, which is
+	// bounded.
 	deleteOnceSpec = writing(command.Spec{Name: "ringkv.deleteonce", Run: writeOnce}, 4)
 	// RINGKV.ELEMENTS.GET key query [name ...]
 	getElementsSpec = &command.Spec{
@@ -59,7 +59,7 @@ var (
 		Flags: command.ReadOnly | command.Internal, Scope: command.OnePartition,
 		Run: changes, OfPartition: true, Wait: changesWait, Held: &command.Held{GoOn: goOn, Interest: interest, SkipTo: skipTo},
 	}
-	// RINGKV.KEYSPACE tells how many keys a partition has, and how many of them expire.
+	// RINGKV.KEYSPACE reports how many keys a partition has, and how many of them have a TTL.
 	keyspaceSpec = &command.Spec{
 		Name: "ringkv.keyspace", Arity: 1,
 		Flags: command.ReadOnly | command.Internal, Scope: command.Partitions, Merge: command.MergeConcat,
@@ -79,8 +79,7 @@ var (
 	}
 )
 
-// writing completes the spec of a command that takes operations, the first key being the argument
-// at begin.
+// writing completes the spec of a command that takes operations. begin is the index of the first key.
 func writing(s command.Spec, begin int) *command.Spec {
 	s.Arity = -(begin + 3)
 	s.Flags |= command.Write | command.Internal | command.Inner

@@ -8,23 +8,23 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// UsersPartition keeps the document that says who may use the cluster.
+// UsersPartition is the partition that stores the user list.
 const UsersPartition = 0
 
-// NotInForce begins the error for users that some node does not go by yet. Behind it stand
-// the names of the nodes.
+// NotInForce is the error code for a user list that some nodes have not applied yet. The names of those nodes follow
+// it.
 const NotInForce = "NOTINFORCE"
 
-var usersCursor = []byte("0") // of UsersPartition
+var usersCursor = []byte("0") // addresses UsersPartition
 
-// GetUsers returns the command that reads the document of users, if it has that revision:
-// 0 stands for none. The leader puts the revision there that it knows to be in force. The
-// reply is a bulk string, null for none, or NotInForce.
+// GetUsers returns the command that reads the user list if it has the given revision, where 0 means no list. The leader
+// fills in the revision that it knows all nodes have applied. The reply is a bulk string, null if there is no list, or
+// a NotApplied error.
 func GetUsers(revision uint64) (*command.Spec, [][]byte) {
 	return getUsersSpec, [][]byte{[]byte(getUsersSpec.Name), usersCursor, strconv.AppendUint(nil, revision, 10)}
 }
 
-// UsersIn returns the document in such a reply, which is no error, or false for none.
+// UsersIn returns the encoded user list in a successful reply to GetUsers, or false if there is none.
 func UsersIn(reply []byte) (document []byte, found bool) {
 	length, rest, ok := command.ReplyHeader(reply, '$')
 	if !ok || length < 0 || length > int64(len(rest)) {
@@ -33,17 +33,16 @@ func UsersIn(reply []byte) (document []byte, found bool) {
 	return rest[:length], true
 }
 
-// ReadsUsers tells whether it is the command of GetUsers.
+// ReadsUsers reports whether s is the command returned by GetUsers.
 func ReadsUsers(s *command.Spec) bool { return s == getUsersSpec }
 
-// SetUsers returns the command that puts a document of a revision in the place of the one
-// before. The reply is 1 if it is there now, or was already, and 0 if there is another one
-// by now. So it may be sent again.
+// SetUsers returns the command that replaces the user list if its revision is still before. The reply is 1 if the new
+// list is now stored, or already was, and 0 if a different list is. The command is therefore safe to retry.
 func SetUsers(before, revision uint64, document []byte) (*command.Spec, [][]byte) {
 	return setUsersSpec, [][]byte{[]byte(setUsersSpec.Name), usersCursor, strconv.AppendUint(nil, before, 10), strconv.AppendUint(nil, revision, 10), document}
 }
 
-// RINGKV.USERS.GET cursor revision
+// getUsers implements RINGKV.USERS.GET cursor revision.
 func getUsers(c *command.Context, args [][]byte, r *command.Reply) {
 	have, document := c.Store.Users()
 	switch revision, ok := parseRevision(args[2]); {
@@ -58,7 +57,7 @@ func getUsers(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 }
 
-// RINGKV.USERS.SET cursor before revision document
+// setUsers implements RINGKV.USERS.SET cursor before revision document.
 func setUsers(c *command.Context, args [][]byte, r *command.Reply) {
 	before, isNumber := parseRevision(args[2])
 	revision, ok := parseRevision(args[3])
@@ -80,5 +79,5 @@ func parseRevision(arg []byte) (uint64, bool) {
 	return n, err == nil
 }
 
-// onlyTheLeader is the Wait of a command that has something to tell at once.
+// onlyTheLeader is the Spec.Wait of a command that never waits but must be served by the leader.
 func onlyTheLeader([][]byte) time.Duration { return 0 }

@@ -10,14 +10,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// maxResultBytes bounds the values in the results of one command: they must fit into
-// a reply to another node, and many of them into memory.
+// maxResultBytes limits the total size of the values in a command's results. They must fit in a reply to another node,
+// and many such replies must fit in memory.
 const maxResultBytes = 64 << 20
 
-// ErrResultTooLong is the error for results beyond that.
+// ErrResultTooLong is the error for results that exceed maxResultBytes.
 const ErrResultTooLong = "TOOLONG the requested values exceed 64 MiB in total: request fewer values"
 
-// RINGKV.READ key [key ...]: an OpResult for each key.
+// read implements RINGKV.READ key [key ...]. The reply has an OpResult for each key.
 func read(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Array(len(args) - 1)
 	for _, key := range args[1:] {
@@ -32,7 +32,7 @@ func read(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 }
 
-// resultOf is the result of a Get.
+// resultOf returns the result of a Get.
 func resultOf(it store.Item) OpResult {
 	if it.Kind != store.String {
 		return wrongType(it.Kind, it.Version)
@@ -40,12 +40,12 @@ func resultOf(it store.Item) OpResult {
 	return OpResult{Found: it.Exists(), Version: it.Version, Value: it.Value, ItemVersion: it.Version, ExpireAt: it.ExpireAt}
 }
 
-// wrongType is the result of an operation that is not for what the key holds.
+// wrongType returns the result of an operation on a key of the wrong type.
 func wrongType(holds store.Kind, version uint64) OpResult {
 	return OpResult{Status: OpWrongType, Found: true, Type: holds, Version: version}
 }
 
-// RINGKV.WRITE mode (key operation value)...: an OpResult for each operation.
+// write implements RINGKV.WRITE mode (key operation value).... The reply has an OpResult for each operation.
 func write(c *command.Context, args [][]byte, r *command.Reply) {
 	atomic, ops, ok := decodeWrite(args[1], args[2:])
 	if !ok {
@@ -63,7 +63,7 @@ func write(c *command.Context, args [][]byte, r *command.Reply) {
 	execute(c, ops, atomic, r)
 }
 
-// execute executes operations and adds their results, an array.
+// execute executes ops and writes an array of their results to r.
 func execute(c *command.Context, ops []Op, atomic bool, r *command.Reply) {
 	r.Array(len(ops))
 	if atomic {
@@ -84,15 +84,15 @@ func execute(c *command.Context, ops []Op, atomic bool, r *command.Reply) {
 	}
 }
 
-// wantsValues tells whether a result holds the value of a key.
+// wantsValues reports whether any result of ops includes a key's value.
 func wantsValues(ops []Op) bool {
 	return slices.ContainsFunc(ops, func(o Op) bool { return o.wantsValue() })
 }
 
-// resultBytes returns how long the values are that the results of ops hold, or more
-// where an operation before shortens one.
+// resultBytes returns the total size of the values in the results of ops. It overestimates if an earlier operation
+// shortens a value.
 func resultBytes(c *command.Context, ops []Op) (sum int) {
-	written := map[string]int{} // the longest value that an operation before puts
+	written := map[string]int{} // the longest value put by an earlier operation, by key
 	for i := range ops {
 		o := &ops[i]
 		if o.wantsValue() {
@@ -105,9 +105,8 @@ func resultBytes(c *command.Context, ops []Op) (sum int) {
 	return sum
 }
 
-// firstFailure returns the first operation that fails if all are executed in order,
-// with its result, or -1. What operations of the same batch do to a key before it is
-// followed without touching the store.
+// firstFailure simulates ops in order without modifying the store. It returns the index and result of the first that
+// would fail, or -1.
 func firstFailure(c *command.Context, ops []Op) (int, OpResult) {
 	var pending map[string]state
 	if len(ops) > 1 {
@@ -131,23 +130,21 @@ func firstFailure(c *command.Context, ops []Op) (int, OpResult) {
 	return -1, OpResult{}
 }
 
-// state is what a condition or an Increment looks at.
+// state is the part of a key's state that conditions and increments depend on.
 type state struct {
 	found bool
-	// written: an earlier operation of the batch has set the key, so that it has a
-	// version that no caller can have named.
+	// written is set if an earlier operation of the batch set the key, giving it a version that the caller cannot know.
 	written bool
 	version uint64
 	holds   store.Kind
-	value   []byte // of a string
+	value   []byte // the value, if it is a string
 }
 
 func stateOf(it store.Item) state {
 	return state{found: it.Exists(), version: it.Version, holds: it.Kind, value: it.Value}
 }
 
-// after returns what the key is after an operation, or a result that says why it
-// fails.
+// after returns the state of the key after o, or a result that explains why o fails.
 func (s state) after(o *Op) (state, OpResult) {
 	if o.HasVersion && (!s.found || s.written || s.version != o.IfVersion) || o.IfAbsent && s.found {
 		return s, OpResult{Status: OpConditionNotMet, Found: s.found, Version: s.version}
@@ -210,7 +207,7 @@ func executeOne(c *command.Context, o *Op, r *command.Reply) {
 	case OpDelete:
 		c.Store.Delete(o.Key)
 	case OpIncrement:
-		sum, _ := before.increment(o.Delta) // after has checked it
+		sum, _ := before.increment(o.Delta) // already checked by after
 		var digits [20]byte
 		result.Value, result.ExpireAt = strconv.AppendInt(digits[:0], sum, 10), it.ExpireAt
 		c.Store.Set(o.Key, result.Value, it.ExpireAt)
@@ -219,8 +216,8 @@ func executeOne(c *command.Context, o *Op, r *command.Reply) {
 	result.append(r)
 }
 
-// expiryOf returns when the value of a Put expires. A time that does not fit is as
-// good as never, but not the same: it is shown.
+// expiryOf returns the expiry time for a Put. A TTL that overflows is clamped to the maximum time, which unlike no
+// expiry is visible to clients.
 func expiryOf(c *command.Context, o *Op, before store.Item) int64 {
 	switch {
 	case o.KeepTTL:

@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// table has the commands of this package alone.
+// table holds only the commands of this package.
 var table = command.NewTable(Commands)
 
 const testNow = 1_700_000_000_000
@@ -53,8 +53,8 @@ func TestOperationsArriveAsTheyWereSent(t *testing.T) {
 	})
 }
 
-// TestAnAtomicWriteDoesAllOrNothing: it does what its operations do one after the other,
-// if none of them fails then, and nothing at all otherwise.
+// TestAnAtomicWriteDoesAllOrNothing checks that an atomic write is equivalent to running its operations in order if
+// none fails, and has no effect otherwise.
 func TestAnAtomicWriteDoesAllOrNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		run := func(c *command.Context, ops []Op, atomic bool) []OpResult {
@@ -73,7 +73,7 @@ func TestAnAtomicWriteDoesAllOrNothing(t *testing.T) {
 			run(whole, []Op{o}, false)
 			run(each, []Op{o}, false)
 		}
-		// Nobody can name a version that does not exist yet.
+		// Conditions can only name versions that already exist.
 		ops, newest := make([]Op, rapid.IntRange(1, 5).Draw(t, "operations")), whole.Store.Revision()
 		for i := range ops {
 			ops[i] = drawOp(t, newest)
@@ -116,7 +116,7 @@ func FuzzDecodeResults(f *testing.F) {
 	}
 	f.Add(r.Buf)
 	r = command.Reply{}
-	r.Array(4) // of a scan: the cursor, and a key with its value
+	r.Array(4) // a scan reply: the cursor and one key with its value
 	r.BulkString("17")
 	r.BulkString("key")
 	(&OpResult{Found: true, Version: 3, Value: []byte("v"), ItemVersion: 3}).append(&r)

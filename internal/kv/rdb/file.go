@@ -14,15 +14,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// A file is a head, entries, and a checksum:
+// An RDB file consists of a header, records and a checksum:
 //
-//	REDIS0011 or VALKEY080       who wrote it, and the version of the format
-//	fe n                         the keys that follow are of database n
-//	fc tttttttt, or fd tttt      the next key expires then, in milliseconds or seconds since 1970
+//	REDIS0011 or VALKEY080       magic and format version
+//	fe n                         subsequent keys belong to database n
+//	fc tttttttt, or fd tttt      expiration of the next key, in Unix milliseconds or seconds
 //	type key value               a key
-//	ff cccccccc                  the end, and CRC-64/Jones of all before it; 0: there is none
+//	ff cccccccc                  end marker and CRC-64/Jones of all preceding bytes, or 0 for no checksum
 //
-// Other entries are notes for who loads the file, or of what the store does not have: see foreign.go.
+// Other records hold auxiliary metadata or data that the store does not support; see unsupported.go.
 const (
 	opRAMLRU    = 107 // written by Redis Enterprise
 	opKeyMeta   = 243
@@ -39,64 +39,65 @@ const (
 	opEnd       = 255
 )
 
-// ErrCorrupt is wrapped by errors that mean that a file is no snapshot, or damaged.
+// ErrCorrupt is wrapped by errors for input that is corrupt or not an RDB file.
 var ErrCorrupt = errors.New("corrupt, or not a Redis or Valkey RDB file")
 
-// Entry is a key of a file, or a part of it. Its bytes are good until the next one.
+// Entry is a key read from a file, or one part of a large key. Its slices are valid until the next entry is read.
 type Entry struct {
 	DB  int
 	Key []byte
-	// ExpireAt is in milliseconds since the Unix epoch; 0: never.
+	// ExpireAt is in Unix milliseconds, or 0 if the key does not expire.
 	ExpireAt int64
 	Kind     store.Kind
-	// Type and Value are a payload's (see ReadValue and AppendPayload).
+	// Type and Value are the RDB type and encoded value; see ReadValue and AppendPayload.
 	Type  byte
 	Value []byte
-	// More tells that a large collection goes on in the next entry. Each part is a value by itself.
+	// More is set if the collection continues in the next entry. Each part is a valid value on its own.
 	More bool
-	// Longest is how many bytes the longest string of the value has.
+	// MaxStringLen is the length of the longest string in the value.
 	Longest uint64
-	// Foreign says what holds that is no kind of the store, in one word such as "stream", and which one
-	// if there are several. Then there is no value.
+	// Unsupported names the value's type, such as "module", if the store does not support it. Value is then nil.
+	// ModuleName identifies a module type.
 	Foreign, Which string
-	// Code is the source of a function library. Such an entry has the library's name as Key, and Foreign is Function.
+	// Code is the source of a function library. In such an entry, Key is the library's name and Unsupported is
+	// Function.
 	Code []byte
 }
 
 const (
-	// partBytes is about how long the parts of a collection are.
+	// partBytes is the approximate size of each part of a large collection.
 	partBytes = 1 << 20
-	// readAhead is how much is read at once.
+	// readAhead is the initial size of the read buffer.
 	readAhead = 1 << 20
-	// longestNote bounds the notes that are kept.
+	// maxAuxLen limits the name and value of the auxiliary fields that are retained.
 	longestNote = 256
 )
 
-// File reads a file from its beginning. It takes no more memory than its longest string or stream needs.
+// File reads an RDB file sequentially. Its memory use is proportional to the largest string or stream in the file.
 type File struct {
-	reader // of what follows; its rest is the end of buf
+	reader // reader.rest is the unread suffix of buf
 	in     io.Reader
-	err    error // of in
+	err    error // last error from in
 
-	valkey  bool // some types mean something else there
+	valkey  bool // Valkey assigns some type numbers differently
 	version int
 	notes   map[string]string
 
-	buf    []byte // what was read
-	offset int64  // of buf in the file
-	keep   int    // the first byte of buf that is still needed; -1: none that was taken is
-	summed int    // how much of buf is in sum
+	buf    []byte // bytes read from in
+	offset int64  // file offset of buf[0]
+	keep   int    // first byte of buf that fill must keep, or -1 for only unread bytes
+	summed int    // length of the prefix of buf included in sum
 	sum    uint64
 
 	entry Entry
-	form  form   // of the entry's value
-	key   []byte // room for that of the entry
-	value []byte // room for its value
-	head  []byte // with what each part of its value begins
-	left  uint64 // how many elements, or packs of them, later parts have
+	form  form   // layout of entry.Value
+	key   []byte // buffer for entry.Key
+	value []byte // buffer for entry.Value
+	head  []byte // prefix of each part of the value
+	left  uint64 // elements or packs left for later parts
 }
 
-// NewFile begins to read a file. The error says so if it is none.
+// NewFile reads the header from in. It returns an error if in is not an RDB file.
 func NewFile(in io.Reader) (*File, error) {
 	f := &File{in: in, buf: make([]byte, 0, readAhead), keep: -1, sum: math.MaxUint64, notes: map[string]string{}}
 	f.refill = f.fill
@@ -112,7 +113,7 @@ func NewFile(in io.Reader) (*File, error) {
 	return f, nil
 }
 
-// Version is that of the format, with the word that the file begins with.
+// Version returns the file's magic word and format version, such as "REDIS 11".
 func (f *File) Version() string {
 	if f.valkey {
 		return "VALKEY " + strconv.Itoa(f.version)
@@ -120,19 +121,19 @@ func (f *File) Version() string {
 	return "REDIS " + strconv.Itoa(f.version)
 }
 
-// Notes are what the writer noted about itself, such as redis-ver, as far as it was read.
+// AuxFields returns the auxiliary fields read so far, such as redis-ver.
 func (f *File) Notes() map[string]string { return f.notes }
 
-// Offset is how many bytes of the file were used.
+// Offset returns the number of bytes consumed.
 func (f *File) Offset() int64 { return f.offset + int64(f.at()) }
 
-// Rest returns what was read ahead, of what is behind the file's end.
+// Rest returns the buffered bytes that were not consumed, which after io.EOF are those that follow the file.
 func (f *File) Rest() []byte { return f.rest }
 
-// at is where the reader is in buf.
+// at returns the reader's position in buf.
 func (f *File) at() int { return len(f.buf) - len(f.rest) }
 
-// fill implements the reader's refill. No announced length is believed: the room grows as bytes
+// fill implements reader.refill. It does not trust n, which comes from the input, and grows the buffer only as bytes
 // arrive.
 func (f *File) fill(n uint64) {
 	at := f.at()
@@ -160,7 +161,7 @@ func (f *File) sumUp(to int) {
 	f.summed = to
 }
 
-// fail says what is wrong, and where.
+// fail returns the error for malformed input at the current offset. Truncation and read errors take precedence.
 func (f *File) fail(what string) error {
 	switch {
 	case errors.Is(f.err, io.EOF):
@@ -171,7 +172,7 @@ func (f *File) fail(what string) error {
 	return fmt.Errorf("%w: %s (at byte %d)", ErrCorrupt, what, f.Offset())
 }
 
-// Next returns the next key, or the next part of a large one; io.EOF at the file's end.
+// Next returns the next key, or the next part of a large key. It returns io.EOF at the end of the file.
 func (f *File) Next() (*Entry, error) {
 	if f.left > 0 {
 		return f.readPart()
@@ -218,7 +219,7 @@ func (f *File) Next() (*Entry, error) {
 	return nil, f.fail("malformed entry")
 }
 
-// end checks the checksum.
+// end verifies the checksum and returns io.EOF on success.
 func (f *File) end() error {
 	f.sumUp(f.at())
 	want := ^f.sum
@@ -270,7 +271,7 @@ func (f *File) readKey(id byte) (*Entry, error) {
 	return f.endValue(f.head)
 }
 
-// readPart reads as many elements as fit into a part.
+// readPart reads elements until the part reaches partBytes.
 func (f *File) readPart() (*Entry, error) {
 	f.keep = f.at()
 	n := 0
@@ -282,8 +283,7 @@ func (f *File) readPart() (*Entry, error) {
 	return f.endValue(appendLength(f.head, n))
 }
 
-// endValue makes the value out of its beginning and of what was taken since there is something to
-// keep.
+// endValue sets the entry's value to head followed by the bytes consumed since retainFrom.
 func (f *File) endValue(head []byte) (*Entry, error) {
 	f.value = append(append(f.value[:0], head...), f.buf[f.keep:f.at()]...)
 	f.entry.Value, f.keep = f.value, -1
@@ -293,7 +293,7 @@ func (f *File) endValue(head []byte) (*Entry, error) {
 	return &f.entry, nil
 }
 
-// skipElement takes one of the strings, or of the elements, that a value has many of.
+// skipElement skips one element or pack of a counted value.
 func (f *File) skipElement() {
 	if f.entry.Type == typeHashTimes || f.entry.Type == typeListListpacks {
 		f.skipLengths(1)
@@ -319,7 +319,7 @@ func (r *reader) skipLengths(n int) {
 	}
 }
 
-// skipString passes over a string and returns its length; that of an integer does not matter.
+// skipString skips a string and returns its uncompressed length, or 0 if it is encoded as an integer.
 func (r *reader) skipString() (length uint64) {
 	switch first := r.byte(); first {
 	case int8Bit:
@@ -339,15 +339,15 @@ func (r *reader) skipString() (length uint64) {
 	return length
 }
 
-// HasTimes tells whether it is a hash of which fields expire.
+// HasFieldTTLs reports whether the entry is a hash with expiring fields.
 func (e *Entry) HasTimes() bool {
 	return e.Type == typeHashTimes || e.Type == typeHashTimesPack || e.Type == typeHashValkey
 }
 
-// Exists tells whether the entry has a value, or would have one if the store had its type.
+// Exists reports whether the entry represents a value, including one of an unsupported type.
 func (e *Entry) Exists() bool { return e.Value != nil || e.Foreign != "" }
 
-// TakePayload makes the entry hold what DUMP returned. It lies in the same bytes.
+// SetPayload sets the entry's type and value from a DUMP payload. The value may alias payload.
 func (e *Entry) TakePayload(payload []byte) {
 	if len(payload) <= footer {
 		return
@@ -363,7 +363,7 @@ func (e *Entry) TakePayload(payload []byte) {
 		e.Foreign, e.Value = foreignName(id, valkey), nil
 		return
 	}
-	// Strings are measured without decompressing them, which fails for those that are too long.
+	// Measure strings without decompressing them, because decompression fails for oversized strings.
 	rest := File{reader: reader{rest: e.Value}, form: f, entry: Entry{Type: id}}
 	if id == typeHashTimes || id == typeHashTimesPack {
 		rest.take(8)
@@ -391,7 +391,7 @@ func (e *Entry) IsEmpty() bool {
 	return sound && !found
 }
 
-// AppendPayload adds the payload of an entry's value, as RESTORE takes it.
+// AppendPayload appends the entry's value as a payload for RESTORE.
 func (e *Entry) AppendPayload(dst []byte) []byte {
 	from := len(dst)
 	return End(append(append(dst, e.Type), e.Value...), from)

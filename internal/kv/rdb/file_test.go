@@ -17,8 +17,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// describe returns a line for each key of a file, in the order of their names, with its elements in
-// theirs unless it is a list.
+// describe returns one line per key in a file, sorted. Elements are sorted too, except in lists.
 func describe(in io.Reader) ([]string, error) {
 	file, err := NewFile(in)
 	if err != nil {
@@ -74,8 +73,8 @@ func describe(in io.Reader) ([]string, error) {
 	}
 }
 
-// TestFilesOfRealServersAreRead: testdata has files that versions of Redis and Valkey wrote, and beside
-// each what the same server answered about its keys.
+// The testdata directory holds files written by several versions of Redis and Valkey, each with a .txt file of the keys
+// as reported by the same server.
 func TestFilesOfRealServersAreRead(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.rdb")
 	require.NoError(t, err)
@@ -98,7 +97,7 @@ func TestFilesOfRealServersAreRead(t *testing.T) {
 	}
 }
 
-// TestASnapshotBecomesAFileAndComesBack, large collections in parts.
+// The collections are large enough to be read in several parts.
 func TestASnapshotBecomesAFileAndComesBack(t *testing.T) {
 	st := store.New(1)
 	st.Set([]byte("string"), []byte("12"), 5_000_000_000_000)

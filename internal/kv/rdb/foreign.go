@@ -11,30 +11,30 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// What files have that the store does not: it is found and named, and passed over.
+// RDB types of streams, and of values that the store does not support. Unsupported values are identified and skipped.
 const (
 	typeModule    = 7
 	typeStream    = 15
 	typeStream2   = 19
 	typeStream3   = 21
-	typePathHash  = 23 // of Valkey
-	typeSetTimes  = 24 // of Valkey
+	typePathHash  = 23 // Valkey
+	typeSetTimes  = 24 // Valkey
 	typeStream4   = 26
 	typeStream5   = 27
-	typeArray     = 28 // of Redis 8.8
+	typeArray     = 28 // Redis 8.8
 	streamIDBytes = 16
 
 	// The compact hashes of Redis 8.10.
 	typeCompactFirst, typeCompactLast = 29, 32
-	// firstOpcode is above all types, and below the opcodes that servers have added.
+	// firstOpcode is greater than all value types and less than the opcodes that servers have added.
 	firstOpcode = 200
 )
 
-// Function is the Foreign of an entry that holds a function library.
+// Function is the value of Entry.Unsupported for a function library.
 const Function = "function"
 
-// Release candidates of Redis 7.4 wrote hashes with expiring fields under these types. They differ from typeHashTimes and
-// typeHashTimesPack in having no base time; with absoluteTimes as the base they read the same.
+// Release candidates of Redis 7.4 wrote hashes with expiring fields under these types. They differ from typeHashTTL and
+// typeHashTTLListpack only in having no base time, so they decode the same with absoluteTimes as the base.
 const (
 	typeHashTimesRC     = 22
 	typeHashTimesPackRC = 23
@@ -52,14 +52,13 @@ func releasedType(id byte, valkey bool) (released byte, changed bool) {
 	return id, false
 }
 
-// formOf returns how the elements of a type are written in a file. From 22 on types mean something else
-// in those of Valkey.
+// layoutOf returns the layout of a type. Redis and Valkey assign different meanings to types from 22 on.
 func formOf(id byte, valkey bool) (form, bool) {
 	f, ok := forms[id]
 	return f, ok && (id < typeHashValkey || valkey == (id == typeHashValkey))
 }
 
-// foreignName returns the name of a type that the store does not have.
+// unsupportedName returns the name of a type that the store does not support.
 func foreignName(id byte, valkey bool) string {
 	switch {
 	case id == typeModule:
@@ -74,7 +73,7 @@ func foreignName(id byte, valkey bool) string {
 	return "type-" + strconv.Itoa(int(id))
 }
 
-// readForeign passes over the value of a key.
+// readUnsupported skips a value of an unsupported type and returns an entry that describes it.
 func (f *File) readForeign(id byte) (*Entry, error) {
 	e := &f.entry
 	switch e.Foreign = foreignName(id, f.valkey); {
@@ -129,11 +128,11 @@ func (r *reader) skipStrings(n uint64) {
 	}
 }
 
-// skipModuleValue passes over values that each begin with their kind.
+// skipModuleValue skips a module value, which is a sequence of tagged items.
 func (r *reader) skipModuleValue() {
 	for !r.bad {
 		switch r.length(r.byte()) {
-		case 0: // the end
+		case 0: // end marker
 			return
 		case 1, 2:
 			r.skipLengths(1)
@@ -149,7 +148,7 @@ func (r *reader) skipModuleValue() {
 	}
 }
 
-// skipKeyMeta passes over what modules of Redis 8.6 note about a key.
+// skipKeyMeta skips the per-key module metadata of Redis 8.6.
 func (r *reader) skipKeyMeta() {
 	for n := r.length(r.byte()); n > 0 && !r.bad; n-- {
 		r.take(4)
@@ -157,8 +156,8 @@ func (r *reader) skipKeyMeta() {
 	}
 }
 
-// moduleName takes the name of a module's type out of its number: nine characters of six bits, before
-// ten bits for a version.
+// moduleName decodes the name in a module type ID, which consists of nine 6-bit characters followed by a 10-bit
+// version.
 func moduleName(id uint64) string {
 	const characters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 	name := make([]byte, 9)
@@ -170,7 +169,8 @@ func moduleName(id uint64) string {
 	return string(name)
 }
 
-// readStream reads a stream as a whole: its groups come last, and are needed before its entries can be written.
+// readStream reads a stream as a single entry, because its groups come last but are needed before its entries can be
+// written.
 func (f *File) readStream(id byte) (*Entry, error) {
 	f.keep = f.at()
 	f.entry.Longest = f.skipStreamPacks()
@@ -190,12 +190,12 @@ func (r *reader) skipStreamPacks() (longest uint64) {
 	return longest
 }
 
-// skipStreamState passes over what is behind the entries of a stream: numbers about it, its groups with
-// what waits in them, and since type 4 what producers have sent.
+// skipStreamState skips the data after a stream's entries: its metadata, its groups with their pending entries and,
+// from typeStream4 on, the idempotency IDs of its producers. It reports whether there were any such IDs.
 func (r *reader) skipStreamState(id byte) (hasProducerIDs bool) {
-	r.skipLengths(3) // entries, the last ID
+	r.skipLengths(3) // length, last ID
 	if id >= typeStream2 {
-		r.skipLengths(5) // the first ID, the last one deleted, entries ever
+		r.skipLengths(5) // first ID, max deleted ID, entries added
 	}
 	for groups := r.length(r.byte()); groups > 0 && !r.bad; groups-- {
 		r.skipGroup(id)
@@ -260,7 +260,7 @@ func (r *reader) skipIDs() {
 	}
 }
 
-// LibraryEntry returns the entry for the code of a function library, whose first line has its name.
+// LibraryEntry returns the entry for a function library, taking its name from the first line of code.
 func LibraryEntry(code []byte) *Entry {
 	e := &Entry{Foreign: Function, Code: code}
 	line, _, _ := bytes.Cut(code, []byte("\n"))
@@ -273,10 +273,10 @@ func LibraryEntry(code []byte) *Entry {
 	return e
 }
 
-// unknown is the error for a type whose encoding is unknown, so that the rest of the file cannot be read.
+// unknownTypeError returns the error for a type whose encoding is unknown, which makes the rest of the file unreadable.
 func (f *File) unknown(id byte) error {
 	writer := cmp.Or(f.notes["valkey-ver"], f.notes["redis-ver"])
-	if id >= firstOpcode { // it has no key
+	if id >= firstOpcode { // an opcode has no key
 		return fmt.Errorf("the file has a record of type %d (%s, written by version %s): %w", id, f.Version(), writer, ErrUnknownType)
 	}
 	return fmt.Errorf("key %q has a value of type %d (%s, written by version %s): %w", f.key, id, f.Version(), writer, ErrUnknownType)

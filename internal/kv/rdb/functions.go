@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 )
 
-// AppendLibraries adds a payload as FUNCTION DUMP gives it: of each library its code.
+// AppendLibraries appends a FUNCTION DUMP payload that holds the source of each library.
 func AppendLibraries(dst []byte, codes [][]byte) []byte {
 	from := len(dst)
 	for _, code := range codes {
@@ -15,7 +15,8 @@ func AppendLibraries(dst []byte, codes [][]byte) []byte {
 	return binary.LittleEndian.AppendUint64(dst, checksum(dst[from:]))
 }
 
-// ReadLibraries returns the codes in a payload whose checksum is right, or false if there is something else.
+// ReadLibraries returns the library sources in a payload, or false if it holds anything else. The caller must have
+// verified the checksum.
 func ReadLibraries(payload []byte) (codes [][]byte, ok bool) {
 	var r reader
 	r.rest, r.budget = payload[:len(payload)-footer], maxBytes

@@ -1,10 +1,9 @@
 package rdb
 
-// decompress undoes the compression of liblzf. Each piece begins with a control
-// byte: below 32 it is followed by one byte more than it says, as they are; else it
-// stands for bytes that were there before:
+// decompress decodes LZF data. Each chunk starts with a control byte c. If c < 32, c+1 literal bytes follow. Otherwise
+// the chunk is a back-reference:
 //
-//	lllddddd dddddddd:   length lll+2, lll being 1 to 6; distance ddddd dddddddd + 1
+//	lllddddd dddddddd:   length lll+2, for lll from 1 to 6; distance ddddd dddddddd + 1
 //	111ddddd l dddddddd: length 9+l
 func decompress(in []byte, length int) ([]byte, bool) {
 	const bestRatio = 264 / 3
@@ -37,7 +36,7 @@ func decompress(in []byte, length int) ([]byte, bool) {
 		if from < 0 || len(out)+n > length {
 			return nil, false
 		}
-		for i := from; i < from+n; i++ { // the two may overlap
+		for i := from; i < from+n; i++ { // source and destination may overlap
 			out = append(out, out[i])
 		}
 	}

@@ -5,18 +5,18 @@ import (
 	"strconv"
 )
 
-// A pack is a string that holds the elements of a small collection. There are four kinds, all little
-// endian unless said otherwise:
+// A pack is a string that holds the elements of a small collection. There are four encodings, shown with field sizes in
+// bytes. Integers are little-endian unless noted otherwise.
 //
-//	listpack: bytes (4), entries (2), entries, ff
-//	ziplist:  bytes (4), place of the last entry (4), entries (2), entries, ff
-//	intset:   bytes of a number (4), numbers (4), numbers
-//	zipmap:   fields (1), entries, ff
+//	listpack: total size (4), entry count (2), entries, ff
+//	ziplist:  total size (4), offset of the last entry (4), entry count (2), entries, ff
+//	intset:   integer size (4), count (4), integers
+//	zipmap:   field count (1), entries, ff
 type pack struct {
 	reader
-	// next reads an entry; an integer is written into room.
+	// next reads an entry, formatting an integer into buf.
 	next func(r *reader, room []byte) []byte
-	end  int // how many bytes are left when there are no more entries
+	end  int // size of the terminator
 }
 
 type packing uint8
@@ -51,7 +51,7 @@ func (p packing) open(b []byte) pack {
 	return pack{r, func(r *reader, room []byte) []byte { return r.integer(size, room) }, 0}
 }
 
-// more tells whether there is another entry.
+// more reports whether there is another entry.
 func (p *pack) more() bool {
 	if p.bad || len(p.rest) > p.end {
 		return !p.bad
@@ -60,7 +60,7 @@ func (p *pack) more() bool {
 	return false
 }
 
-// integer reads a signed integer of so many bytes.
+// integer reads a signed integer of size bytes and formats it into buf.
 func (r *reader) integer(size uint64, room []byte) []byte {
 	n := int64(0)
 	for i, b := range r.take(size) {
@@ -70,15 +70,15 @@ func (r *reader) integer(size uint64, room []byte) []byte {
 	return strconv.AppendInt(room[:0], n<<unused>>unused, 10)
 }
 
-// An entry of a listpack is what its first bits say, and its length once more, for who reads
-// backwards:
+// listpackEntry reads a listpack entry. Its leading bits select the encoding, and it ends with its own length, for
+// backward traversal:
 //
-//	0nnnnnnn             an integer of 7 bits, not negative
-//	10nnnnnn             a string of that length
-//	110nnnnn n           a signed integer of 13 bits, big endian
-//	1110nnnn n           a string of that length, big endian
-//	11110000 nnnn        a string of that length
-//	11110001 to 11110100 a signed integer of 2, 3, 4 or 8 bytes
+//	0nnnnnnn             7-bit unsigned integer
+//	10nnnnnn             string of that length
+//	110nnnnn n           13-bit signed integer, big-endian
+//	1110nnnn n           string of that length, big-endian
+//	11110000 nnnn        string of that length
+//	11110001 to 11110100 signed integer of 2, 3, 4 or 8 bytes
 func listpackEntry(r *reader, room []byte) (entry []byte) {
 	before := len(r.rest)
 	switch first := r.byte(); {
@@ -100,7 +100,7 @@ func listpackEntry(r *reader, room []byte) (entry []byte) {
 	default:
 		r.bad = true
 	}
-	size := uint64(1) // of the length
+	size := uint64(1) // size of the trailing length
 	for n := before - len(r.rest); n > 127; n >>= 7 {
 		size++
 	}
@@ -108,14 +108,14 @@ func listpackEntry(r *reader, room []byte) (entry []byte) {
 	return entry
 }
 
-// An entry of a ziplist is the length of the one before it, in one byte or fe and four more, and
-// what its first bits say:
+// ziplistEntry reads a ziplist entry. It starts with the length of the previous entry, as one byte or as fe and four
+// bytes. The next bits select the encoding:
 //
-//	00nnnnnn             a string of that length
-//	01nnnnnn n           a string of that length, big endian
-//	10000000 nnnn        a string of that length, big endian
-//	11000000             a signed integer of 2 bytes; 11010000: 4, 11100000: 8, 11110000: 3, 11111110: 1
-//	1111nnnn             an integer, which is n-1
+//	00nnnnnn             string of that length
+//	01nnnnnn n           string of that length, big-endian
+//	10000000 nnnn        string of that length, big-endian
+//	11000000             signed integer of 2 bytes; 11010000: 4, 11100000: 8, 11110000: 3, 11111110: 1
+//	1111nnnn             the integer n-1
 func ziplistEntry(r *reader, room []byte) []byte {
 	if r.byte() == 0xfe {
 		r.take(4)
@@ -147,8 +147,8 @@ func ziplistEntry(r *reader, room []byte) []byte {
 	return nil
 }
 
-// An entry of a zipmap is its length, in one byte or fe and four more. After that of a value comes
-// how many bytes behind it are not used.
+// zipmapEntry returns a function that reads alternating zipmap fields and values. Each starts with its length, as one
+// byte or as fe and four bytes. A value's length is followed by the number of padding bytes after the value.
 func zipmapEntry() func(*reader, []byte) []byte {
 	isValue := true
 	return func(r *reader, _ []byte) []byte {

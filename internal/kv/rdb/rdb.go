@@ -1,14 +1,13 @@
-// Package rdb reads and writes values as in Redis's snapshot files: it is what DUMP gives and RESTORE
-// takes.
+// Package rdb reads and writes Redis RDB files and the payloads of DUMP and RESTORE. A payload has this layout:
 //
 //	+------+-------+---------+----------+
 //	| type | value | version | checksum |
 //	+------+-------+---------+----------+
-//	 1 byte         2 bytes   8 bytes: CRC-64/Jones of what is before
+//	 1 byte         2 bytes   8 bytes: CRC-64/Jones of the preceding bytes
 //
-// The version and the checksum are little endian. For each kind of value there are several types: Redis
-// writes small collections as one packed string, and older versions packed them in other ways. What is
-// written here is the plain one, which all versions read.
+// The version and checksum are little-endian. Each kind of value has several RDB types, because Redis writes small
+// collections as one packed string and the packing has changed between versions. This package writes the plain
+// encodings, which all versions read.
 package rdb
 
 import (
@@ -19,7 +18,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// The types, as in Redis's rdb.h, of what the store has. For the others see foreign.go.
+// RDB types that the store supports, numbered as in Redis's rdb.h. For the others, see unsupported.go.
 const (
 	typeString         = 0
 	typeList           = 1
@@ -37,22 +36,22 @@ const (
 	typeSortedListpack = 17
 	typeListListpacks  = 18
 	typeSetListpack    = 20
-	typeHashValkey     = 22 // with times, as Valkey writes them
+	typeHashValkey     = 22 // with field TTLs, in Valkey's encoding
 	typeHashTimes      = 24
 	typeHashTimesPack  = 25
 )
 
 const (
-	// version is that of Redis 7.0, the oldest whose payloads Redis 7 takes for new. What is written
-	// in it has not changed since version 8.
+	// version is the RDB version of Redis 7.0, the oldest that Redis 7 regards as current. The encodings written here
+	// have not changed since version 8.
 	version = 10
-	// versionOfTimes is that of Redis 7.4, the first in which fields of hashes expire.
+	// fieldTTLVersion is the RDB version of Redis 7.4, which introduced hash field expiration.
 	versionOfTimes = 12
-	// firstOfValkey is that of Valkey 9, from which on types mean something else there.
+	// firstValkeyVersion is the RDB version of Valkey 9, from which on its type numbers diverge from Redis.
 	firstOfValkey = 80
 	footer        = 2 + 8
 
-	// Frame is how many bytes of a payload are not the value's.
+	// FrameBytes is the size of a payload excluding the value.
 	Frame = 1 + footer
 )
 
@@ -61,15 +60,15 @@ var jones = crc64.MakeTable(0x95ac9329ac4bc9b5)
 // checksum is CRC-64/Jones without the inversions of package crc64.
 func checksum(b []byte) uint64 { return ^crc64.Update(math.MaxUint64, jones, b) }
 
-// IsSound checks the checksum of a payload. Any version will do: if the type is
-// known, so is what follows.
+// VerifyChecksum reports whether a payload's checksum is correct. It accepts any version, because the type alone
+// determines the encoding.
 func IsSound(payload []byte) bool {
 	body := len(payload) - 8
 	return len(payload) >= footer && binary.LittleEndian.Uint64(payload[body:]) == checksum(payload[:body])
 }
 
-// Begin begins a payload of a kind of value. Unless that is a string, n elements follow: for each a
-// string, and after it the value of a field as another one, or a score (see AppendScore).
+// Begin appends the start of a payload for a kind of value. For a collection, the caller then appends n elements. Each
+// is a string, followed by a value string in a hash or by a score in a sorted set (see AppendScore).
 func Begin(dst []byte, kind store.Kind, n int) []byte {
 	switch kind {
 	case store.String:
@@ -81,19 +80,19 @@ func Begin(dst []byte, kind store.Kind, n int) []byte {
 	return appendLength(append(dst, types[kind]), n)
 }
 
-// AppendScore adds the score of a member.
+// AppendScore appends the score of a sorted set member.
 func AppendScore(dst []byte, score float64) []byte {
 	return binary.LittleEndian.AppendUint64(dst, math.Float64bits(score))
 }
 
-// BeginTimes begins a payload of a hash with fields that expire, the first of them at a time in
-// milliseconds since the Unix epoch. Before each of n fields comes its time (see AppendTime).
+// BeginHashWithTTLs appends the start of a payload for a hash with n fields, whose earliest expiration is first, in
+// Unix milliseconds. The caller must precede each field with AppendFieldTTL.
 func BeginTimes(dst []byte, first int64, n int) []byte {
 	dst = binary.LittleEndian.AppendUint64(append(dst, typeHashTimes), uint64(first))
 	return appendLength(dst, n)
 }
 
-// AppendTime adds when a field expires; 0: never.
+// AppendFieldTTL appends a field's expiration time, relative to first. If at is 0, the field does not expire.
 func AppendTime(dst []byte, at, first int64) []byte {
 	if at == 0 {
 		return appendLength(dst, 0)
@@ -101,7 +100,7 @@ func AppendTime(dst []byte, at, first int64) []byte {
 	return appendLength(dst, int(at-first+1))
 }
 
-// End adds the version and the checksum to a payload that begins at an index.
+// End appends the version and checksum to the payload that starts at dst[from].
 func End(dst []byte, from int) []byte {
 	v := uint16(version)
 	if dst[from] == typeHashTimes {

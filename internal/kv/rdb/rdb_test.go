@@ -23,7 +23,7 @@ func all(payload []byte) (elements []Element, ok bool) {
 	return elements, ok
 }
 
-// write makes a payload of elements.
+// write encodes elements as a payload.
 func write(kind store.Kind, elements []Element) []byte {
 	first := int64(math.MaxInt64)
 	for _, e := range elements {
@@ -86,8 +86,8 @@ func TestWhatIsWrittenComesBack(t *testing.T) {
 	})
 }
 
-// TestWhatRedisWroteIsRead has payloads that versions of Redis gave, and those of older ones as their
-// source describes them, without a checksum.
+// The payloads were produced by real Redis servers. Those of older versions were derived from the Redis source and have
+// no checksum.
 func TestWhatRedisWroteIsRead(t *testing.T) {
 	const ziplist = "\x18\x18\x00\x00\x00\x13\x00\x00\x00\x04\x00\x00\x01a\x03\xf2\x02\x02-x\x04\xc0\x00\x80\xff"
 	for _, test := range []struct{ name, want, payload string }{

@@ -9,24 +9,23 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// Element is one of a value. Its bytes are good until the next one.
+// Element is one element of a value. Its slices are valid until the next element is read.
 type Element struct {
-	// Name is the string itself, or the name of a field.
+	// Name is the string, list element, member or field name.
 	Name []byte
-	// Value and ExpireAt are those of a field; ExpireAt is in milliseconds since the Unix epoch, 0
-	// for never.
+	// Value and ExpireAt are set for hash fields. ExpireAt is in Unix milliseconds, or 0 if the field does not expire.
 	Value    []byte
 	ExpireAt int64
-	// Score is that of a member of a sorted set.
+	// Score is set for sorted set members.
 	Score float64
 }
 
-// form says how the elements of a type are written.
+// layout describes how the elements of an RDB type are encoded.
 type form struct {
 	kind store.Kind
-	// pack is how the strings are packed that hold the elements.
+	// pack is the encoding of the strings that hold the elements.
 	pack packing
-	// many: the number of strings, or of elements, is before the first.
+	// hasCount is set if the value starts with the number of packs or elements.
 	many bool
 }
 
@@ -57,7 +56,7 @@ var forms = map[byte]form{
 	typeStream5:        {store.Stream, unpacked, true},
 }
 
-// KindOf returns the kind of a payload's value, or false if it is none that can be read.
+// KindOf returns the kind of a payload's value, or false if its type is not supported.
 func KindOf(payload []byte) (store.Kind, bool) {
 	if len(payload) == 0 {
 		return 0, false
@@ -66,14 +65,13 @@ func KindOf(payload []byte) (store.Kind, bool) {
 	return f.kind, ok
 }
 
-// Read calls add for each element of a payload's value. It returns false for what makes no sense, and
-// for an empty collection; what was added until then counts for nothing. As Redis does, it does not
-// mind bytes that follow.
+// Read calls add for each element of a payload's value. It returns false if the value is malformed or an empty
+// collection, in which case the caller must discard the elements already added. Like Redis, it ignores trailing bytes.
 func Read(payload []byte, add func(Element)) bool {
 	return len(payload) > 0 && ReadValue(payload[0], payload[1:], add)
 }
 
-// ReadValue is Read for a type and a value that are not together.
+// ReadValue is like Read but takes the type and value separately.
 func ReadValue(id byte, b []byte, add func(Element)) bool {
 	f, ok := forms[id]
 	if !ok {
@@ -107,8 +105,8 @@ func readElements(f form, id byte, b []byte, add func(Element)) (sound, found bo
 	return !v.bad, v.found
 }
 
-// readEntries calls add for the entries of a stream: the ID, and all fields with their values. There may
-// be none.
+// readEntries calls add for each entry of a stream, with the ID as Name and the encoded fields and values as Value. An
+// empty stream is valid.
 func readEntries(id byte, b []byte, add func(Element)) bool {
 	s := keyspace.OpenStream(store.New(0), nil, store.Item{})
 	if !ReadStream(id, b, &s) {
@@ -123,12 +121,12 @@ func readEntries(id byte, b []byte, add func(Element)) bool {
 	return true
 }
 
-// value is one that is being read.
+// valueDecoder holds the state for decoding one value.
 type value struct {
 	reader
 	form
-	id    byte  // of the type
-	first int64 // when the first field expires
+	id    byte  // RDB type
+	first int64 // earliest field expiration
 	add   func(Element)
 	found bool
 	rooms [3][longestNumber]byte
@@ -158,13 +156,13 @@ func (v *value) readElement() {
 		e.Score = v.score(v.id)
 	}
 	if v.id == typeHashValkey {
-		e.ExpireAt = max(int64(v.uint64()), 0) // -1: never
+		e.ExpireAt = max(int64(v.uint64()), 0) // -1 means no TTL
 	}
 	v.element(e)
 }
 
-// score reads the score of a member: eight bytes or, in old files, a byte that is the length of the
-// text that follows it, or stands for what is no number or infinite.
+// score reads a member's score. It is an 8-byte float or, in old files, a length byte followed by text. The lengths 253
+// to 255 denote NaN and the infinities.
 func (r *reader) score(id byte) float64 {
 	if id != typeSortedText {
 		return math.Float64frombits(r.uint64())
@@ -184,7 +182,7 @@ func (r *reader) score(id byte) float64 {
 }
 
 func (v *value) readPack() {
-	const plain = 1 // a long element stands for itself
+	const plain = 1 // a large element stored outside a listpack
 	if v.id == typeListListpacks && v.length(v.byte()) == plain {
 		v.element(Element{Name: v.string(v.rooms[0][:])})
 		return

@@ -63,7 +63,7 @@ func DecodeStream(id byte, value []byte) (*Stream, bool) {
 	length := r.number()
 	s.State = keyspace.StreamState{Last: r.streamID(), Added: length}
 	if id >= typeStream2 {
-		r.streamID() // the first
+		r.streamID() // first ID
 		s.State.Deleted, s.State.Added = r.streamID(), r.number()
 	}
 	for groups := r.number(); groups > 0 && !r.bad; groups-- {
@@ -72,7 +72,8 @@ func DecodeStream(id byte, value []byte) (*Stream, bool) {
 	return s, !r.bad && length == s.Length && s.State.Last.Compare(top) >= 0
 }
 
-// Each calls f for the entries in order, until it returns false. The fields are names and values in turn, valid during the call.
+// Each calls f for each entry in order, until f returns false. The fields alternate between names and values, and are
+// valid only during the call.
 func (s *Stream) Each(f func(id keyspace.ID, fields [][]byte) bool) { s.readEntries(f) }
 
 func (s *Stream) readEntries(f func(id keyspace.ID, fields [][]byte) bool) *reader {
@@ -96,7 +97,7 @@ func (r *reader) streamGroup(id byte) StreamGroup {
 	unowned := uint64(len(g.Pending))
 	for n := r.number(); n > 0 && !r.bad; n-- {
 		g.Consumers = append(g.Consumers, r.string(nil))
-		if r.take(8); id >= typeStream3 { // when it was last seen, and last active
+		if r.take(8); id >= typeStream3 { // seen time, then active time
 			r.take(8)
 		}
 		for owned := r.number(); owned > 0 && !r.bad; owned-- {
@@ -108,7 +109,7 @@ func (r *reader) streamGroup(id byte) StreamGroup {
 		}
 	}
 	if id >= typeStream5 {
-		r.skipIDs() // those without a consumer
+		r.skipIDs() // pending entries without a consumer
 	} else if unowned > 0 {
 		r.bad = true
 	}

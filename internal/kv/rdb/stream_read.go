@@ -7,8 +7,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
-// ReadStream puts the entries and groups of a value into a stream that has nothing yet, and is not saved.
-// It returns false for what makes no sense; then some of it may be there.
+// ReadStream decodes the entries and groups of a value into the empty stream s, without saving it. If the value is
+// malformed, it returns false and may leave s partially filled.
 func ReadStream(id byte, value []byte, s *keyspace.Stream) bool {
 	r := streamReader{id: id, s: s}
 	r.rest, r.budget = value, maxBytes
@@ -24,7 +24,7 @@ func ReadStream(id byte, value []byte, s *keyspace.Stream) bool {
 
 type streamReader struct {
 	reader
-	id byte // of the type
+	id byte // RDB type
 	s  *keyspace.Stream
 }
 
@@ -64,7 +64,7 @@ func (r *reader) streamPack(last keyspace.ID, add func(id keyspace.ID, fields []
 		return dst
 	}
 	entries := integer()
-	entries += integer() // deleted ones
+	entries += integer() // deleted entries
 	names := texts(nil, integer())
 	integer()
 	for ; entries > 0 && !p.bad; entries-- {
@@ -96,7 +96,7 @@ func (r *streamReader) readState() {
 	length := r.number()
 	state := keyspace.StreamState{Last: r.streamID(), Added: length}
 	if r.id >= typeStream2 {
-		r.streamID() // the first
+		r.streamID() // first ID
 		state.Deleted, state.Added = r.streamID(), r.number()
 	}
 	r.bad = r.bad || length != uint64(r.s.Len()) || state.Last.Compare(r.s.Top()) < 0
@@ -126,7 +126,7 @@ func (r *streamReader) readGroup() {
 	for n := r.number(); n > 0 && !r.bad; n-- {
 		r.readConsumer(&g, pending)
 	}
-	r.bad = r.bad || len(pending) > 0 // nobody has them
+	r.bad = r.bad || len(pending) > 0 // pending entries without a consumer
 	if r.id >= typeStream5 {
 		r.skipIDs()
 	}

@@ -6,38 +6,38 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
-// A stream is packs of entries, and then numbers about it and its groups. A pack is the ID from which its
-// entries count, and a listpack:
+// A stream is encoded as packs of entries, followed by its metadata and groups. A pack is a base ID followed by a
+// listpack that holds a header and the entries:
 //
-//	entries, 0, number of fields, fields, 0        those that most entries have in common
-//	2, time, number, values, length                an entry with them: its ID is the difference
-//	0, time, number, fields, each and its value, length
+//	count, 0, field count, field names, 0                     header with the shared field names
+//	2, ms, seq, values, length                                entry with the shared field names
+//	0, ms, seq, field count, names and values, length         entry with its own field names
 //
-// length is how many elements the entry has before it.
+// ms and seq are relative to the base ID, and length is the number of preceding elements in the entry.
 const (
 	packEntries  = 50
 	entryDeleted = 1
 	entryCommon  = 2
 )
 
-// StreamWriter writes a stream, first its entries one after the other.
+// StreamWriter encodes a stream incrementally. Call Add for each entry, then End.
 type StreamWriter struct {
-	left  int // entries that have not come yet
+	left  int // entries not yet added
 	first keyspace.ID
-	// Of the pack that is being written:
-	room   int // for so many entries
+	// State of the current pack.
+	room   int // entries left in the pack
 	from   keyspace.ID
 	names  [][]byte
-	values [][]byte // of one entry
+	values [][]byte // values of the current entry
 	pack   packWriter
 }
 
-// BeginStream begins the value of a stream with so many entries.
+// BeginStream appends the start of a stream value with the given number of entries.
 func BeginStream(dst []byte, entries int) ([]byte, *StreamWriter) {
 	return appendLength(dst, (entries+packEntries-1)/packEntries), &StreamWriter{left: entries}
 }
 
-// Add adds the next entry.
+// Add encodes the next entry, and appends its pack to dst once the pack is complete.
 func (w *StreamWriter) Add(dst []byte, e *keyspace.StreamEntry) []byte {
 	names := make([][]byte, 0, e.Fields)
 	w.values = w.values[:0]
@@ -99,7 +99,7 @@ func (w *StreamWriter) addEntry(id keyspace.ID, names [][]byte) {
 	w.pack.integer(int64(length))
 }
 
-// End adds what there is to know of the stream beside its entries.
+// End appends the stream's metadata and consumer groups.
 func (w *StreamWriter) End(dst []byte, s *keyspace.Stream) []byte {
 	state := s.State()
 	dst = appendNumber(dst, uint64(s.Len()))
@@ -138,7 +138,7 @@ func appendRawID(dst []byte, id keyspace.ID) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, id.Ms), id.Seq)
 }
 
-// appendNumber is appendLength for any number.
+// appendNumber is like appendLength but accepts any uint64.
 func appendNumber(dst []byte, n uint64) []byte {
 	if n < 1<<32 {
 		return appendLength(dst, int(n))
@@ -146,7 +146,7 @@ func appendNumber(dst []byte, n uint64) []byte {
 	return binary.BigEndian.AppendUint64(append(dst, length64), n)
 }
 
-// packWriter writes a listpack: see packs.go.
+// packWriter writes a listpack; see packs.go.
 type packWriter struct {
 	b []byte
 	n int
@@ -181,7 +181,7 @@ func (w *packWriter) text(s []byte) {
 	w.endEntry(from)
 }
 
-// endEntry adds the length of an entry for who reads backwards: seven bits a byte, the highest first.
+// endEntry appends the entry's length for backward traversal, seven bits per byte, most significant first.
 func (w *packWriter) endEntry(from int) {
 	w.n++
 	length, size := len(w.b)-from, 1

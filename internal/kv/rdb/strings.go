@@ -7,15 +7,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// A string is a length and as many bytes, or one of four special encodings; its first byte tells:
+// A string is either a length followed by that many bytes, or one of four special encodings. The first byte selects
+// which:
 //
-//	00nnnnnn            length of 6 bits
-//	01nnnnnn n          length of 14 bits, big endian
-//	10000000 nnnn       length of 32 bits, big endian
-//	10000001 nnnnnnnn   length of 64 bits, big endian
-//	11000000 n          decimal digits of an integer of 8 bits
-//	11000001 nn         16 bits, little endian
-//	11000010 nnnn       32 bits, little endian
+//	00nnnnnn            6-bit length
+//	01nnnnnn n          14-bit length, big-endian
+//	10000000 nnnn       32-bit length, big-endian
+//	10000001 nnnnnnnn   64-bit length, big-endian
+//	11000000 n          decimal string stored as an 8-bit integer
+//	11000001 nn         the same with 16 bits, little-endian
+//	11000010 nnnn       the same with 32 bits, little-endian
 //	11000011            LZF: compressed length, length, compressed bytes
 const (
 	length14 = 0x40
@@ -27,7 +28,7 @@ const (
 	lzf      = 0xc3
 )
 
-// AppendString adds a string; it does not compress.
+// AppendString appends an encoded string, without compression.
 func AppendString(dst, s []byte) []byte {
 	if n, ok := command.ParseInt(s); ok {
 		switch {
@@ -54,17 +55,17 @@ func appendLength(dst []byte, n int) []byte {
 	return binary.BigEndian.AppendUint64(append(dst, length64), uint64(n))
 }
 
-// reader takes a payload apart. After what makes no sense all that it returns is empty.
+// reader decodes RDB primitives. After malformed input it sets bad, and all further reads return zero values.
 type reader struct {
 	rest []byte
 	bad  bool
-	// budget is how many bytes compressed strings may still stand for.
+	// budget is the number of bytes that decompression may still produce.
 	budget uint64
-	// refill, if set, gets more bytes, so that the rest has as many as asked for, if there are.
+	// refill, if set, tries to extend rest to at least n bytes.
 	refill func(n uint64)
 }
 
-// maxBytes is how many they may in one payload: much more than it has.
+// maxDecompressedBytes limits the total decompressed size of one payload.
 const maxBytes = 512 << 20
 
 func (r *reader) take(n uint64) []byte {
@@ -94,7 +95,7 @@ func (r *reader) uint64() uint64 {
 	return 0
 }
 
-// length reads a length, whose first byte has been read.
+// length reads the rest of a length, given its first byte.
 func (r *reader) length(first byte) uint64 {
 	switch {
 	case first < length14:
@@ -115,8 +116,8 @@ func (r *reader) length(first byte) uint64 {
 	return 0
 }
 
-// string reads a string. It lies in the payload, in memory of its own, or if it is an integer in
-// room.
+// string reads a string. The result aliases the input, is newly allocated if it was compressed, or is formatted into
+// buf if it was an integer.
 func (r *reader) string(room []byte) []byte {
 	number := int64(0)
 	switch first := r.byte(); first {
@@ -147,5 +148,5 @@ func (r *reader) string(room []byte) []byte {
 	return strconv.AppendInt(room[:0], number, 10)
 }
 
-// longestNumber is how many digits an integer of 64 bits has at most, with its sign.
+// maxIntDigits is the maximum length of a decimal int64, including the sign.
 const longestNumber = 20

@@ -10,7 +10,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// ConvertForValkey copies a file of Writer into the format of Valkey 9, which encodes hashes with expiring fields differently.
+// ConvertForValkey converts a file produced by Writer to the format of Valkey 9, which encodes hashes with expiring
+// fields differently.
 func ConvertForValkey(to io.Writer, from io.Reader) error {
 	f, err := NewFile(from)
 	if err != nil {

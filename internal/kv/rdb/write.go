@@ -13,16 +13,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// Writer writes a file, key by key. All versions since Redis 7.0 read it, and those since 7.4 also hashes
-// with fields that expire.
+// Writer writes an RDB file one key at a time. Redis 7.0 and later can read it, or 7.4 and later if it has hashes with
+// expiring fields.
 type Writer struct {
-	out *bufio.Writer // its errors stay
+	out *bufio.Writer // errors are sticky
 	sum *summer
-	b   []byte // room to put something together
-	db  int    // that of the last key
+	b   []byte // scratch buffer
+	db  int    // database of the last key
 }
 
-// NewWriter begins a file with notes about who writes it, as name and value in turn.
+// NewWriter starts a file with the given auxiliary fields, as alternating names and values.
 func NewWriter(w io.Writer, notes ...string) *Writer {
 	return newWriter(w, fmt.Sprintf("REDIS%04d", version), notes)
 }
@@ -38,7 +38,7 @@ func newWriter(w io.Writer, magic string, notes []string) *Writer {
 	return f
 }
 
-// write adds what was put together, and keeps the room.
+// write writes b and keeps it for reuse as the scratch buffer.
 func (w *Writer) write(b []byte) {
 	w.out.Write(b)
 	w.b = b[:0]
@@ -50,7 +50,7 @@ func (w *Writer) AddLibrary(code []byte) error {
 	return w.sum.err
 }
 
-// beginKey returns what comes before the type of a key.
+// beginKey returns the database and expiration records that precede a key's type.
 func (w *Writer) beginKey(db int, expireAt int64) []byte {
 	b := w.b
 	if db != w.db {
@@ -63,7 +63,7 @@ func (w *Writer) beginKey(db int, expireAt int64) []byte {
 	return b
 }
 
-// Add writes a key of a snapshot.
+// Add writes a key from a store snapshot.
 func (w *Writer) Add(r *store.Record) error {
 	db, name := ring.Named(r.Key)
 	b := w.beginKey(db, r.ExpireAt)
@@ -75,7 +75,7 @@ func (w *Writer) Add(r *store.Record) error {
 	if r.Kind == store.Stream {
 		return w.addStream(r, name, b)
 	}
-	// The type comes before the key, and the rest of how a value begins after it.
+	// The key goes between the type byte and the rest of the value's header.
 	from := len(b)
 	if r.Due != 0 {
 		b = BeginTimes(b, r.Due, r.Count)
@@ -102,7 +102,7 @@ func (w *Writer) Add(r *store.Record) error {
 	})
 }
 
-// addStream writes a stream behind what comes before its type.
+// addStream writes a stream. b holds the records that precede its type.
 func (w *Writer) addStream(r *store.Record, name, b []byte) error {
 	s := keyspace.LoadStream(r.Head)
 	b, entries := BeginStream(AppendString(append(b, typeStream2), name), s.Len())
@@ -120,7 +120,7 @@ func (w *Writer) addStream(r *store.Record, name, b []byte) error {
 	return err
 }
 
-// Close ends the file.
+// Close writes the end marker and checksum, and flushes the file.
 func (w *Writer) Close() error {
 	w.write(append(w.b, opEnd))
 	if err := w.out.Flush(); err != nil {
@@ -130,7 +130,7 @@ func (w *Writer) Close() error {
 	return w.out.Flush()
 }
 
-// summer sums what passes.
+// checksumWriter computes the checksum of the bytes written through it.
 type summer struct {
 	w   io.Writer
 	sum uint64

@@ -10,41 +10,36 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// A leader that is its group's only voter, without learners, is alone: nobody has to
-// agree, and an entry is committed when it is on its own stable storage. The library
-// would take each entry through two rounds of messages to itself. So while a replica is
-// alone its entries go to the log directly, the library sleeps, and its idea of where
-// the log ends is out of date. What holds:
+// Single-voter fast path. When the leader is the only voter and has no learners, an entry is committed as soon as it is
+// on local stable storage, yet raft would pass it through two rounds of self-addressed messages. The fast path appends
+// to the log directly and leaves the RawNode idle, with a stale last index. This is safe because:
 //
-//   - A replica is alone only from when all that is in its log is applied. So the
-//     library has nothing under way that it would go on with.
-//   - The entries are of the term that the library leads. Nobody else makes entries of
-//     that term, and neither does the library while it sleeps: all that would have it make
-//     some comes through replicate, or through ChangeConfig, which wakes it. Its term ends
-//     only by a message of a later one, and that wakes it first (step).
-//   - The library wakes by being started again from the log, as after a restart of the
-//     process, but with no promise forgotten, and stands for election at once. So no
-//     vote, confirmation or configuration rests on what it knew before. Entries that
-//     were still on their way to the disk are in that log, and whatever it promises
-//     leaves behind them, since the log is written in order. It commits them with the
-//     first entry of its new term, and their callers are answered then.
-//   - How far the group has committed is written as always: with the next entry or tick.
+//   - The fast path starts only when the whole log is applied, so raft has no work in flight.
+//   - Entries carry the term in which raft is leader. No other replica creates entries in
+//     that term, and neither does the idle RawNode: every proposal goes through replicate or
+//     through ChangeConfig, which leaves the fast path. The term ends only with a message of
+//     a higher term, and step leaves the fast path before delivering one.
+//   - Leaving the fast path rebuilds the RawNode from the log, as a process restart would but
+//     with term and vote intact, and campaigns immediately. No vote, acknowledgement or
+//     configuration depends on the stale state. Entries that are not yet synced are in that
+//     log, and later messages are sent only after them because the log is written in order.
+//     They commit with the first entry of the new term, and their callers get replies then.
+//   - The commit index is persisted as usual, with the next entry or tick.
 //
-// What the library still does in its sleep is right without the log: it ticks for a leader
-// that has no followers, and answers messages of terms that are over. That can wait for the
-// next tick (hasReady).
+// The idle RawNode only ticks a leader without followers and responds to messages of old terms. Neither needs the log,
+// and both can wait for the next tick (see hasReady).
 
-// alone is the one write that is under way at a time. All of it is used again for the next.
+// fastPath holds the single in-flight write of the fast path. Its buffers are reused for every write.
 type alone struct {
 	r           *Replica
 	write       wal.Write
 	entries     [1]wal.Entry
 	committed   [1]*raftpb.Entry
 	term, index uint64
-	looked      uint64 // the tick in which the library was last asked for something
+	looked      uint64 // tick of the last HasReady call
 }
 
-// mayBeAlone tells whether this replica is alone from now on.
+// canUseFastPath reports whether the replica can enter the single-voter fast path.
 func (r *Replica) mayBeAlone() bool {
 	c := &r.config
 	return len(c.Voters) == 1 && c.Voters[0].ID == r.id && !c.Joint() && len(c.Learners) == 0 &&
@@ -60,7 +55,7 @@ func newAlone(r *Replica) *alone {
 	return a
 }
 
-// append writes an entry.
+// append writes payload to the log as the next entry.
 func (a *alone) append(payload []byte) error {
 	r := a.r
 	if r.proposals.unsynced > 0 {
@@ -68,7 +63,7 @@ func (a *alone) append(payload []byte) error {
 	}
 	r.proposals.unsynced++
 	a.index = r.applied + 1
-	a.committed[0].Data = slices.Clone(payload) // the log keeps it
+	a.committed[0].Data = slices.Clone(payload) // the log retains it
 	a.entries[0] = wal.Entry{Term: a.term, Index: a.index, Kind: uint8(raftpb.EntryNormal), Data: a.committed[0].Data}
 	if a.write.HardState = nil; r.hard.owed {
 		a.write.HardState = r.hard.take()
@@ -77,11 +72,11 @@ func (a *alone) append(payload []byte) error {
 	return nil
 }
 
-// stored applies the entry, which is committed now.
+// onDurable applies the entry, which is committed now that it is on stable storage.
 func (a *alone) stored() {
 	r := a.r
 	if r.alone != a || !r.running() {
-		return // the library has taken over, and commits it
+		return // raft has taken over and will commit the entry
 	}
 	r.proposals.unsynced--
 	r.hard.newest.Commit, r.hard.owed = a.index, true
@@ -89,8 +84,8 @@ func (a *alone) stored() {
 	a.committed[0].Data, a.entries[0].Data = nil, nil
 }
 
-// readAlone answers a read if this replica is alone: nobody else can lead, and all that was
-// ever acknowledged is applied.
+// readFastPath serves a read if the fast path is active, and reports whether it did. No other replica can be leader,
+// and every acknowledged write is applied.
 func (r *Replica) readAlone(c *command.Call) bool {
 	if r.alone == nil {
 		return false
@@ -99,8 +94,8 @@ func (r *Replica) readAlone(c *command.Call) bool {
 	return !c.Locked && !c.Astray
 }
 
-// hasReady tells whether the library has something to be written, sent or applied. While
-// it sleeps it is not asked for every write.
+// hasReady reports whether raft has anything to persist, send or apply. On the fast path it polls raft only once per
+// tick.
 func (r *Replica) hasReady() bool {
 	if a := r.alone; a != nil {
 		if a.looked == r.ticks {
@@ -111,9 +106,9 @@ func (r *Replica) hasReady() bool {
 	return r.rn.HasReady()
 }
 
-// wake gives the group back to the library. It may be called for what the host was asked or
-// told, at the beginning of a round: then all entries of earlier rounds are in the log,
-// though not on the disk yet, and this round has made none.
+// leaveFastPath returns control of the group to raft. It must be called at the start of a round, while handling a
+// message or posted function: at that point the log has all entries of earlier rounds, possibly unsynced, and this
+// round has added none.
 func (r *Replica) wake() {
 	r.alone = nil
 	r.lease.revoke()
@@ -122,8 +117,7 @@ func (r *Replica) wake() {
 	r.startAgain()
 }
 
-// startAgain starts the library's side of the group again from the log, and has it stand
-// for election. What the one before still waits for is void.
+// restartRaft rebuilds the RawNode from the log and campaigns. Outstanding completions for the old RawNode are ignored.
 func (r *Replica) startAgain() {
 	hard := r.rn.BasicStatus().HardState
 	r.proposals.unsynced = 0
@@ -137,11 +131,11 @@ func (r *Replica) startAgain() {
 	}
 	r.setState()
 	r.announce()
-	_ = r.rn.Campaign() // the next election timeout would do it as well
+	_ = r.rn.Campaign() // on failure, the election timeout retries
 }
 
-// proposeChange offers a change of the members to the group. One that came while this
-// replica was alone waits until the library leads again, and one that came in a hold for its end.
+// proposeChange proposes the pending membership change. A change that arrived on the fast path waits until raft is
+// leader again, and one that arrived during a write pause waits until writes resume.
 func (r *Replica) proposeChange() error {
 	if r.change == nil || !r.leading || r.appliedTerm != r.raftTerm || r.isHeld() {
 		return nil

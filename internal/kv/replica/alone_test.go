@@ -11,14 +11,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// newLoneStand starts the only voter of a group, which leads and has written once.
+// newSingleVoterHarness starts the only voter of a group, elects it and performs one write.
 func newLoneStand(t *testing.T) *stand {
 	s := newStandOf(t, abc().Voters[:1])
 	s.leadAlone()
 	return s
 }
 
-// leadAlone waits until the only voter leads, and lets it write without the library.
+// enterFastPath waits until the only voter is leader and performs a write on the fast path.
 func (s *stand) leadAlone() {
 	s.t.Helper()
 	for range 3 * s.r.timing.ElectionTicks {
@@ -31,14 +31,14 @@ func (s *stand) leadAlone() {
 	require.NotNil(s.t, s.r.alone, "it is alone")
 }
 
-// settle lets the library take over.
+// stabilize runs enough rounds for raft to take over from the fast path.
 func (s *stand) settle() {
 	for range 6 {
 		s.sync()
 	}
 }
 
-// bring returns a request that adds a learner.
+// addLearnerRequest returns a request that adds a learner.
 func (s *stand) bring(id uint64, node cluster.NodeID) *cluster.ChangeConfig {
 	return &cluster.ChangeConfig{ExpectedIndex: s.r.config.Index, AddLearners: []cluster.Replica{{ID: id, Node: node}}}
 }
@@ -49,7 +49,7 @@ func TestAWriteAloneIsAcknowledgedWhenItIsOnStableStorage(t *testing.T) {
 	s.requireOpen(c)
 	s.sync()
 	s.requireOutcome(Done, c)
-	s.requireOpen(next) // it formed the next batch meanwhile
+	s.requireOpen(next) // it is in the next batch
 	require.Equal(t, ":1\r\n", string(c.Call.Out.Buf))
 	s.crash()
 	s.leadAlone()
@@ -72,8 +72,8 @@ func TestEveryWriteAloneIsThereAfterACrash(t *testing.T) {
 	require.Equal(t, "$2\r\n20\r\n", s.read(1, "GET", "n"))
 }
 
-// TestACopyThatWasAloneGetsCompany: the change that ends it is carried out although it
-// came first, and a write that was on its way to the disk is executed once and answered.
+// TestAddingLearnerLeavesFastPath checks that the change succeeds although raft must be reelected first, and that an
+// unsynced write is executed exactly once and acknowledged.
 func TestACopyThatWasAloneGetsCompany(t *testing.T) {
 	s := newLoneStand(t)
 	term := s.r.raftTerm
@@ -92,7 +92,7 @@ func TestACopyThatWasAloneGetsCompany(t *testing.T) {
 	s.requireOutcome(Done, c)
 	require.Nil(t, s.r.alone, "a learner has to hear of everything")
 
-	// The learner has nothing yet, and is sent what was written alone.
+	// The empty learner is sent the entries written on the fast path.
 	s.r.Tick()
 	s.round()
 	probes := s.take(raftpb.MsgApp)
@@ -105,7 +105,7 @@ func TestACopyThatWasAloneGetsCompany(t *testing.T) {
 	require.EqualValues(t, initialIndex+1, entries[0].GetIndex())
 	require.Len(t, entries, int(s.r.log.LastIndex()-initialIndex))
 
-	// Alone again when the learner has gone.
+	// The fast path resumes once the learner is removed.
 	require.NoError(t, s.r.ChangeConfig(&cluster.ChangeConfig{ExpectedIndex: s.r.config.Index, Remove: []uint64{2}}))
 	s.settle()
 	c = s.submit("INCR", "n")
@@ -123,8 +123,8 @@ func TestAChangeThatDoesNotFitLeavesACopyAlone(t *testing.T) {
 	require.NotNil(t, s.r.alone)
 }
 
-// TestALaterTermFindsWhatWasWrittenAlone: a voter that was removed may have been told to
-// stand for election, and the message comes late. It gets no vote without the last entries.
+// TestHigherTermSeesFastPathEntries covers a late vote request from a removed voter that was told to campaign. It must
+// be denied because the candidate lacks the last entries.
 func TestALaterTermFindsWhatWasWrittenAlone(t *testing.T) {
 	s := newLoneStand(t)
 	last, term := s.r.log.LastIndex(), s.r.raftTerm
@@ -198,7 +198,7 @@ func TestACopyAloneDeletesWhatHasExpired(t *testing.T) {
 	require.Equal(t, expireCommand, string(args[0]))
 }
 
-// TestTheStatusOfACopyAloneIsTrue: the library has heard of nothing for a while.
+// TestStatusIsCurrentOnFastPath checks that Status does not rely on raft's stale view.
 func TestTheStatusOfACopyAloneIsTrue(t *testing.T) {
 	s := newLoneStand(t)
 	for range 5 {
@@ -214,7 +214,7 @@ func TestTheStatusOfACopyAloneIsTrue(t *testing.T) {
 	require.Equal(t, cluster.RoleLeader, status.Role)
 }
 
-// TestHowFarACopyAloneHasCommittedIsWritten: a start goes on from there.
+// TestFastPathPersistsCommitIndex checks the commit index from which a restart resumes.
 func TestHowFarACopyAloneHasCommittedIsWritten(t *testing.T) {
 	s := newLoneStand(t)
 	for range 5 {

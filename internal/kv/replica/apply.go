@@ -12,7 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// apply executes committed entries in order. It tells whether it could.
+// apply executes committed entries in order and reports whether all of them were applied.
 func (r *Replica) apply(entries []*raftpb.Entry) bool {
 	if r.outdated != "" {
 		return false
@@ -26,7 +26,7 @@ func (r *Replica) apply(entries []*raftpb.Entry) bool {
 		switch e.GetType() {
 		case raftpb.EntryNormal:
 			if len(e.GetData()) == 0 {
-				r.commits.changing = false // it took the place of a change that the library refused
+				r.commits.changing = false // raft replaces a rejected change with an empty entry
 			} else {
 				if err := r.applyBatch(e); err != nil {
 					err = fmt.Errorf("apply entry %d: %w", e.GetIndex(), err)
@@ -48,19 +48,19 @@ func (r *Replica) apply(entries []*raftpb.Entry) bool {
 		r.compact.bytes += int64(len(e.GetData()))
 		if newTerm {
 			r.settleBefore(e.GetTerm())
-			r.host.Wake(r) // what has queued up can be proposed now
+			r.host.Wake(r) // queued writes can be proposed now
 			r.renewLease(r.clock.Monotonic())
 			r.statusOld = true
 			if r.leading && r.appliedTerm == r.raftTerm {
-				r.announce() // only now can it serve
+				r.announce() // the leader can serve from now on
 			}
 		}
 	}
 	return true
 }
 
-// applyBatch executes the commands of one entry. All replicas do the same with
-// the same result; the one that proposed it has callers to answer.
+// applyBatch executes the commands of one entry. The result is the same on all replicas; the proposer also replies to
+// the callers.
 func (r *Replica) applyBatch(e *raftpb.Entry) error {
 	batch, err := command.DecodeBatch(e.GetData())
 	if err != nil {
@@ -71,7 +71,7 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 		if r.leading && e.GetTerm() == r.raftTerm {
 			r.proposals.applied = batch.Seq
 		}
-		// An earlier life of this replica counted from one as well, in earlier terms.
+		// Sequence numbers restart with the process, so the term must match too.
 		if p := r.proposals.pending[batch.Seq]; p != nil && p.term == e.GetTerm() {
 			delete(r.proposals.pending, batch.Seq)
 			calls = p.calls
@@ -126,7 +126,7 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 		if named {
 			remembered := reply.Buf
 			if !reply.IsComplete() {
-				remembered = nil // as any long reply
+				remembered = nil // treated like a reply too long to cache
 			}
 			r.recollection.add(&recalled{id, before, st.Revision(), remembered}, r.clock)
 		}
@@ -147,7 +147,7 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 	r.compact.operations += int64(n)
 	r.account()
 	if len(ctx.Messages) > 0 {
-		if r.leading && e.GetTerm() == r.raftTerm { // of all replicas only one does, once
+		if r.leading && e.GetTerm() == r.raftTerm { // only the leader publishes, so at most once
 			r.host.Publish(ctx.Messages)
 		}
 		clear(ctx.Messages)
@@ -170,8 +170,8 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 	return nil
 }
 
-// applyConfChange makes a committed configuration the current one, or refuses the
-// change alike on every replica when it was made for another configuration.
+// applyConfChange applies a committed configuration change. If the change was proposed against a different
+// configuration, every replica rejects it.
 func (r *Replica) applyConfChange(e *raftpb.Entry) error {
 	var cc raftpb.ConfChangeV2
 	if err := proto.Unmarshal(e.GetData(), &cc); err != nil {
@@ -198,8 +198,8 @@ func (r *Replica) applyConfChange(e *raftpb.Entry) error {
 	return nil
 }
 
-// ChangeConfig starts a membership change; it is done when the status shows it.
-// It returns cluster.ErrNotLeader, ErrConflict or ErrInvalid.
+// ChangeConfig starts a membership change, which is complete when Status shows it. It returns cluster.ErrNotLeader,
+// ErrConflict or ErrInvalid.
 func (r *Replica) ChangeConfig(req *cluster.ChangeConfig) error {
 	if !r.leading || !r.running() {
 		return fmt.Errorf("partition %d: %w", r.partition, cluster.ErrNotLeader)
@@ -220,7 +220,7 @@ func (r *Replica) ChangeConfig(req *cluster.ChangeConfig) error {
 	return nil
 }
 
-// TransferLeader starts to hand leadership to a voter.
+// TransferLeader starts a leadership transfer to a voter.
 func (r *Replica) TransferLeader(to uint64) error {
 	switch {
 	case !r.leading || !r.running():
@@ -234,14 +234,14 @@ func (r *Replica) TransferLeader(to uint64) error {
 	return nil
 }
 
-// HandingOver tells whether leadership is being given to another voter. If that one does
-// not take it, the hand-over ends after an election timeout.
+// IsTransferringLeadership reports whether a leadership transfer is in progress. A transfer is aborted after an
+// election timeout.
 func (r *Replica) HandingOver() bool {
 	return r.leading && r.running() && r.rn.BasicStatus().LeadTransferee != 0
 }
 
-// HandOver starts to give leadership to the voter that is furthest ahead. It tells
-// whether there is one, or may be: who has just been elected has not heard the others yet.
+// TransferToBestVoter starts a leadership transfer to the most up-to-date active voter. It reports whether such a voter
+// exists or may exist: a newly elected leader has not heard from its followers yet.
 func (r *Replica) HandOver() bool {
 	if !r.leading || !r.running() {
 		return false

@@ -2,16 +2,16 @@ package replica
 
 import "time"
 
-// Stand is how far a replica is.
+// Checkpoint is a replica's applied index and leadership state at one instant.
 type Stand struct {
 	Partition uint32
-	Applied   uint64 // index of the last entry that was applied
-	// Term is the one in which it leads its group and can serve; 0: it does not.
+	Applied   uint64 // index of the last applied entry
+	// Term is the replica's term if it is the leader and ready to serve, and 0 otherwise.
 	Term  uint64
 	ticks uint64
 }
 
-// Stand returns it. The owner calls it.
+// Checkpoint returns the current checkpoint. It must be called by the owner.
 func (r *Replica) Stand() Stand {
 	s := Stand{Partition: r.partition, Applied: r.applied, ticks: r.ticks}
 	if r.running() && r.leading && r.appliedTerm == r.raftTerm {
@@ -20,16 +20,16 @@ func (r *Replica) Stand() Stand {
 	return s
 }
 
-// ProvesLeaderAt tells whether the replica led its group at the time of an earlier stand, and did not only
-// believe so, as one that others have replaced may for a while. A leader that has heard no majority
-// for an election timeout steps down. So if it leads the same term two of these later, a majority
-// followed it after that moment. Ticks count, since they stand still when the process does.
+// ProvesLeaderAt reports whether s proves that the replica was the true leader at the earlier checkpoint, rather than a
+// deposed leader that had not noticed yet. A leader steps down after an election timeout without hearing from a
+// majority, so if it leads the same term two timeouts later, a majority followed it after the earlier checkpoint. Time
+// is measured in ticks because they stop while the process is suspended.
 func (s Stand) ProvesLeaderAt(before Stand, timing Timing) bool {
 	return s.Term != 0 && s.Term == before.Term && s.ticks-before.ticks >= uint64(timing.proofTicks())
 }
 
-// proofTicks is how many ticks have to pass for that.
+// proofTicks returns the number of ticks that ProvesLeaderAt requires between checkpoints.
 func (t Timing) proofTicks() int { return 2 * t.ElectionTicks }
 
-// Proof is how long ProvesLeaderAt takes if all goes well.
+// LeaderProofDelay returns how long it normally takes until ProvesLeaderAt succeeds.
 func (t Timing) Proof() time.Duration { return time.Duration(t.proofTicks()+2) * t.Tick }

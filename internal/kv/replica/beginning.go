@@ -7,27 +7,27 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// Beginning is what the first replicas of a partition begin with that does not begin empty. It
-// lies in a snapshot file, the same on all their nodes.
+// InitialState describes the data of a partition that does not start empty. The data is in a snapshot file that is
+// identical on the nodes of all initial replicas.
 type Beginning struct {
-	File string // as for wal.SnapshotRef, as are Size and CRC
+	File string // File, Size and CRC are as in wal.SnapshotRef
 	Size int64
 	CRC  uint32
 	// Newest is as in SnapshotMeta.
 	Newest int64
-	// Hash is that of the store.
+	// Hash is the hash of the store.
 	Hash string
 }
 
-// created is what the record of a replica's creation has.
+// createRecord is the payload of the log record that creates a replica.
 type created struct {
 	cluster.Config
-	Hash string `json:"hash,omitempty"` // of a Beginning
+	Hash string `json:"hash,omitempty"` // InitialState.Hash
 	// SplitFrom is set for a partition that was split from another one.
 	SplitFrom *Origin `json:"splitFrom,omitempty"`
 }
 
-// CreateWith is Create for a replica that begins with a state.
+// CreateWithState is like Create, for a replica that starts with data.
 func CreateWith(partition uint32, id uint64, voters []cluster.Replica, b *Beginning) (*wal.Write, error) {
 	w, err := Create(partition, id, voters)
 	if err != nil {
@@ -42,8 +42,7 @@ func CreateWith(partition uint32, id uint64, voters []cluster.Replica, b *Beginn
 	return w, err
 }
 
-// BeganWith returns the hash of the state that a replica began with, from the record of its
-// creation; "" if it began empty.
+// InitialHash returns the hash of the initial state in a replica's creation record, or "" if the replica started empty.
 func BeganWith(create []byte) string {
 	var c created
 	if json.Unmarshal(create, &c) != nil {
@@ -52,7 +51,7 @@ func BeganWith(create []byte) string {
 	return c.Hash
 }
 
-// BeganAs returns the configuration with which a replica began, from the record of its creation.
+// CreationConfig returns the configuration in a replica's creation record.
 func BeganAs(create []byte) cluster.Config {
 	var c created
 	if json.Unmarshal(create, &c) != nil {

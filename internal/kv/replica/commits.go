@@ -7,27 +7,25 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// commits holds messages back that tell a follower nothing but how far the group has
-// committed. The next entries say it as well, so under load such a message never
-// leaves; without it an entry costs every follower a second round, and the leader a
-// second answer. It leaves with the next tick if no entries came.
+// commitNotices defers append messages that carry only a new commit index. The next entries carry the index too, so
+// under load these messages are never sent, which saves each follower a round and the leader a response per entry. If
+// no entries follow, the next tick sends them.
 //
-// A follower so applies up to a tick later, which only those see who read from any
-// replica.
+// Followers therefore apply up to one tick later, which only stale reads can observe.
 type commits struct {
-	held map[uint64]*raftpb.Message // by receiver
-	// changing: a change of the members is under way. Who leaves learns of it only
-	// from a message that is sent before the change is applied.
+	held map[uint64]*raftpb.Message // by recipient
+	// confChangePending is set during a membership change. Nothing is deferred then, because a removed replica learns
+	// of its removal only from a message sent before the change is applied.
 	changing bool
-	// confirmed tells which voters are spare.
+	// acks determines the voters to which replication can be deferred.
 	confirmed confirmations
 }
 
-// hold tells whether an append message is kept for the next tick.
+// deferCommitNotice keeps an append message without entries for the next tick, and reports whether it did.
 func (r *Replica) hold(m *raftpb.Message) bool {
 	c := &r.commits
 	if len(m.GetEntries()) > 0 || !r.leading || r.appliedTerm != r.raftTerm || c.changing || r.config.Joint() {
-		delete(c.held, m.GetTo()) // this one says it
+		delete(c.held, m.GetTo()) // m supersedes it
 		return false
 	}
 	if c.held == nil {
@@ -37,7 +35,7 @@ func (r *Replica) hold(m *raftpb.Message) bool {
 	return true
 }
 
-// sendCommits sends what was held back.
+// flushCommitNotices sends the deferred messages.
 func (r *Replica) sendCommits() {
 	if len(r.commits.held) == 0 {
 		return

@@ -12,18 +12,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// changeContext rides on a configuration change in the log, as JSON. It is what
-// every replica checks before it applies the change, so that all of them take or
-// refuse it alike.
+// changeContext is stored as JSON in a configuration change entry. Every replica checks it before applying the change,
+// so that all accept or reject the change alike.
 type changeContext struct {
-	// Expected is the index of the configuration that the change was made for.
+	// Expected is the index of the configuration that the change was proposed against.
 	Expected uint64 `json:"expected"`
-	// Nodes names the nodes of the replicas that the change brings in.
+	// Nodes lists the added replicas with their nodes.
 	Nodes []cluster.Replica `json:"nodes,omitempty"`
 }
 
-// confChange turns a request into a change for the library, after checking it
-// against the configuration it is for. Errors wrap cluster.ErrConflict or
+// confChange validates req against c and converts it to a raft configuration change. Errors wrap cluster.ErrConflict or
 // cluster.ErrInvalid.
 func confChange(c *cluster.Config, req *cluster.ChangeConfig) (*raftpb.ConfChangeV2, error) {
 	if req.ExpectedIndex != c.Index {
@@ -87,9 +85,8 @@ func confChange(c *cluster.Config, req *cluster.ChangeConfig) (*raftpb.ConfChang
 	return cc, nil
 }
 
-// acceptable tells whether a committed change may be applied on top of c. It
-// depends on nothing but the log, so all replicas agree. The empty change, by
-// which the library leaves a joint configuration, always may.
+// checkCommittedChange returns an error if a committed change cannot be applied to c. The result depends only on the
+// log, so all replicas agree. The empty change, with which raft leaves a joint configuration, needs no context.
 func acceptable(c *cluster.Config, cc *raftpb.ConfChangeV2) (changeContext, error) {
 	var ctx changeContext
 	if cc.LeaveJoint() {
@@ -108,8 +105,7 @@ func acceptable(c *cluster.Config, cc *raftpb.ConfChangeV2) (changeContext, erro
 	return ctx, possible(c, cc)
 }
 
-// tracked returns a configuration as the library keeps it, or an error for one that the
-// library would end the process over.
+// newTracker converts c to a raft progress tracker. It returns an error for a configuration that would make raft panic.
 func tracked(c *cluster.Config) (tracker.ProgressTracker, error) {
 	t, state := tracker.MakeProgressTracker(1, 0), confState(c)
 	config, progress, err := confchange.Restore(confchange.Changer{Tracker: t, LastIndex: 1}, state)
@@ -123,7 +119,7 @@ func tracked(c *cluster.Config) (tracker.ProgressTracker, error) {
 	return t, nil
 }
 
-// possible returns an error for a change that the library would end the process over.
+// checkChange returns an error for a change that would make raft panic.
 func possible(c *cluster.Config, cc *raftpb.ConfChangeV2) error {
 	t, err := tracked(c)
 	if err != nil {
@@ -138,8 +134,7 @@ func possible(c *cluster.Config, cc *raftpb.ConfChangeV2) error {
 	return err
 }
 
-// configOf translates the library's configuration, taking nodes from the one
-// before and from the replicas that the change brought.
+// configOf converts a raft ConfState. It looks up nodes in the previous configuration and among the added replicas.
 func configOf(cs *raftpb.ConfState, index uint64, before *cluster.Config, brought []cluster.Replica) cluster.Config {
 	nodes := map[uint64]cluster.NodeID{}
 	for _, set := range [][]cluster.Replica{before.Voters, before.Outgoing, before.Learners, brought} {
@@ -170,7 +165,7 @@ func configOf(cs *raftpb.ConfState, index uint64, before *cluster.Config, brough
 	return c
 }
 
-// confState is the library's form of a configuration.
+// confState converts c to a raft ConfState.
 func confState(c *cluster.Config) *raftpb.ConfState {
 	ids := func(rs []cluster.Replica) []uint64 {
 		var out []uint64
@@ -185,7 +180,7 @@ func confState(c *cluster.Config) *raftpb.ConfState {
 		AutoLeave:      new(c.Joint()),
 	}
 	for _, l := range c.Learners {
-		if contains(c.Outgoing, l.ID) { // a voter on its way to being a learner
+		if contains(c.Outgoing, l.ID) { // a voter that is being demoted
 			cs.LearnersNext = append(cs.LearnersNext, l.ID)
 		} else {
 			cs.Learners = append(cs.Learners, l.ID)
@@ -194,7 +189,7 @@ func confState(c *cluster.Config) *raftpb.ConfState {
 	return cs
 }
 
-// InitialConfig is the configuration that a partition starts with.
+// InitialConfig returns the configuration that a partition starts with.
 func InitialConfig(voters []cluster.Replica) cluster.Config {
 	c := cluster.Config{Index: initialIndex, Voters: append([]cluster.Replica(nil), voters...), NextReplicaID: 1}
 	for _, v := range voters {
@@ -203,8 +198,8 @@ func InitialConfig(voters []cluster.Replica) cluster.Config {
 	return c
 }
 
-// A partition starts as if a first entry, in a first term, had been compacted
-// into an empty state: all its first replicas agree on that without talking.
+// A partition starts as if entry 1 of term 1 had been compacted into an empty state, so its initial replicas agree
+// without communicating.
 const (
 	initialIndex = 1
 	initialTerm  = 1

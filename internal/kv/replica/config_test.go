@@ -114,8 +114,8 @@ func TestAReplicaIDIsUsedUpWhenAReplicaIsAdded(t *testing.T) {
 	require.Equal(t, []cluster.Replica{{ID: 6, Node: "d"}}, got.Learners)
 }
 
-// TestAChangeOfMembersIsReportedWhenItsCommitIsOnStableStorage: the coordinator removes
-// replicas by what is reported, and a power loss must not bring their votes back into play.
+// The coordinator deletes replicas based on the reported configuration, so a power loss must not make their votes
+// necessary again.
 func TestAChangeOfMembersIsReportedWhenItsCommitIsOnStableStorage(t *testing.T) {
 	s := newStandOf(t, abc().Voters[:1])
 	_ = s.r.rn.Campaign()

@@ -9,18 +9,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// A leader's log has everything that is committed, unless a majority has forgotten what
-// it confirmed: a power loss of all nodes under sync: Interval may do that. A copy that
-// has not forgotten then has committed entries that the group goes on without. The library
-// would end the process where it sees such an entry, at every start anew, and where it
-// does not look it would confirm to the leader what it does not have. So the copy is
-// refused, and made anew from the others.
+// A leader's log contains every committed entry unless a majority has lost acknowledged entries, which a power loss on
+// all nodes can cause under sync: Interval. A replica that kept them then has committed entries that the group has
+// overwritten. Where raft notices this it panics, again after every restart; where it does not, it acknowledges entries
+// that the replica does not have. Such a replica is therefore quarantined and rebuilt from the others.
 
-// contradiction returns an error if an append of a leader differs from what this replica
-// knows to be committed.
+// checkAppendMatchesCommitted returns an error if an append conflicts with the locally committed entries.
 func (r *Replica) contradiction(m *raftpb.Message) error {
 	if m.GetTerm() < r.raftTerm || m.GetIndex() > r.hard.newest.Commit {
-		return nil // of a former leader, or all of it comes behind
+		return nil // stale leader, or entirely above the commit index
 	}
 	if err := r.contradicts(m.GetIndex(), m.GetLogTerm()); err != nil {
 		return err
@@ -33,7 +30,7 @@ func (r *Replica) contradiction(m *raftpb.Message) error {
 	return nil
 }
 
-// contradicts returns an error if another entry than one of that term is committed here.
+// checkMatchesCommitted returns an error if an entry with a different term is committed at index.
 func (r *Replica) contradicts(index, term uint64) error {
 	commit := r.hard.newest.Commit
 	if index > commit {
@@ -42,7 +39,7 @@ func (r *Replica) contradicts(index, term uint64) error {
 	have, err := r.log.Term(index)
 	switch {
 	case errors.Is(err, wal.ErrCompacted):
-		// Terms do not fall along a log.
+		// Terms never decrease along a log.
 		if have, err = r.log.Term(commit); err != nil || term <= have {
 			return nil
 		}

@@ -14,69 +14,64 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// A replica whose log was cut at its end is in doubt: what was cut was a write under
-// way or, if the disk rots, entries that it had confirmed. If it then helped to elect
-// somebody who lacks them, they would be lost although all other copies are well. So
-// it asks the others how far their logs reach, and until its own reaches as far as the
-// answers say (the floor) it
+// Tail recovery. If the end of the log was truncated at startup, the replica's tail is unverified: the lost bytes were
+// either an incomplete write or, on a corrupt disk, entries that it had acknowledged. Helping to elect a leader that
+// lacks those entries would lose them even though all other replicas are healthy. The replica therefore asks its peers
+// where their logs end and derives a recovery target. Until its own log reaches the target, it
 //
-//   - stands for no election,
-//   - votes only for who reaches the floor, and for nobody before that is known.
+//   - does not campaign, and
+//   - votes only for candidates that reach the target, and for none while it is unknown.
 //
-// It follows a leader meanwhile: that it has an entry is true whatever it has
-// forgotten. Its term and vote are never in doubt (see package wal), so whatever it
-// confirmed and forgot, it confirmed to the leader of its newest term, T.
+// It still follows a leader, because acknowledging an entry that it has is always safe. Its term and vote are never
+// lost (see package wal), so any lost entry was acknowledged to the leader of its latest term, T.
 //
-// Two things make a floor:
+// Either of these is a valid target:
 //
-//   - The end of the log of a leader of T or later: it has what was committed before
-//     its term, and all that it was told of in it.
-//   - The longest of the logs of all voters, when each has answered twice, the second
-//     time after all had answered once, and none as a leader of T or an earlier term.
-//     Then the leader of T leads no more, what it committed it committed before the
-//     second answers, and whoever confirmed that has it and says so, if at most a
-//     minority forgets. (The restriction of elections, Ongaro 3.6.1, with all voters
-//     in place of a majority.)
+//   - The last entry of a leader of term T or later. That leader has everything committed
+//     before its term and everything acknowledged to it since.
+//   - The most up-to-date log among all voters, once each has responded in two consecutive
+//     rounds and none as leader of T or an earlier term. The leader of T has then stepped
+//     down, its commits precede the second responses, and a voter that acknowledged them
+//     reports them, provided that at most a minority loses data. (This is the election
+//     restriction of Ongaro 3.6.1, with all voters instead of a majority.)
 //
-// A copy that is refused, or whose volume is known to be lost, counts as having
-// answered with nothing: then it is the one that forgets. For one that is only away
-// the others have to wait, if no leader is left.
+// A replica that is quarantined, or whose volume is known to be lost, counts as having responded with an empty log; it
+// is then part of that minority. If a replica is merely unreachable and there is no leader, the others must wait for
+// it.
 //
-// Compare: Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage"
-// (FAST 2018), which proves by a record of its own what was synced; here the next
-// batch does that, and what remains is the last one.
+// Compare Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage" (FAST 2018), which uses a separate
+// record to prove what was synced. Here each batch proves it for the previous one, so only the last batch is uncertain.
 
-// Messages between replicas that are not the library's.
+// Message types that extend the raft protocol.
 const (
-	messageHowFar raftpb.MessageType = 100 // the question; its context is the nonce
-	messageSoFar  raftpb.MessageType = 101 // the answer
+	messageHowFar raftpb.MessageType = 100 // asks where the log ends; the context is the nonce
+	messageSoFar  raftpb.MessageType = 101 // the context is a tailResponse
 )
 
-// askTicks is how long a replica in doubt waits before it asks again who has not
-// answered, or everybody once more.
+// tailQueryTicks is the interval at which unanswered queries are repeated or a new round starts.
 const askTicks = 6
 
-// position is a place in a log.
+// position identifies a log entry.
 type position struct{ term, index uint64 }
 
 func (p position) reaches(q position) bool {
 	return p.term > q.term || p.term == q.term && p.index >= q.index
 }
 
-// doubt is what a replica knows about what it may have forgotten.
+// tailRecovery is the state of recovering an unverified log tail.
 type doubt struct {
 	open atomic.Bool // written by the owner
 
-	nonce    uint64 // of the round of questions
+	nonce    uint64 // identifies the query round
 	askAt    uint64 // ticks
 	answers  map[uint64]howFar
-	rounds   int      // that were answered by all
-	durable  position // the end of this replica's log
+	rounds   int      // rounds to which all voters responded
+	durable  position // last entry on local stable storage
 	floor    position
 	hasFloor bool
 }
 
-// howFar is what a replica answers, besides the end of its log.
+// tailResponse is the payload of a msgTailResp.
 type howFar struct {
 	Nonce   uint64         `json:"nonce"`
 	Leading bool           `json:"leading,omitempty"`
@@ -86,11 +81,11 @@ type howFar struct {
 	end position
 }
 
-// Doubtful tells whether the replica may have forgotten what it confirmed. Any
-// goroutine may call it. It stays so in a copy that is refused.
+// TailUnverified reports whether the replica may have lost acknowledged entries. Quarantine does not clear it. It is
+// safe to call from any goroutine.
 func (r *Replica) Doubtful() bool { return r.doubt.open.Load() }
 
-// beginDoubt notes that the log was cut.
+// beginTailRecovery starts recovery after the log was truncated.
 func (r *Replica) beginDoubt() {
 	r.logger.Warn("the end of the log was truncated: this replica will not vote until it confirms that no entries were lost")
 	last := r.log.LastIndex()
@@ -106,7 +101,7 @@ func (r *Replica) newRound() {
 	r.doubt.nonce, r.doubt.answers = binary.LittleEndian.Uint64(b[:]), map[uint64]howFar{}
 }
 
-// abstains tells whether a request to vote for a leader is not to be listened to.
+// withholdsVote reports whether a vote request must be ignored because of tail recovery.
 func (r *Replica) abstains(m *raftpb.Message) bool {
 	d := &r.doubt
 	if !d.open.Load() {
@@ -115,7 +110,7 @@ func (r *Replica) abstains(m *raftpb.Message) bool {
 	return !d.hasFloor || !position{m.GetLogTerm(), m.GetIndex()}.reaches(d.floor)
 }
 
-// pursueDoubt asks those who have not answered.
+// sendTailQueries queries the peers that have not responded in this round.
 func (r *Replica) pursueDoubt() {
 	d := &r.doubt
 	if r.ticks < d.askAt {
@@ -138,14 +133,13 @@ func (r *Replica) pursueDoubt() {
 	}
 }
 
-// others returns the voters of a configuration without one.
+// otherVoters returns the incoming and outgoing voters of c, except self.
 func others(c *cluster.Config, self uint64) []cluster.Replica {
 	all := slices.Concat(c.Voters, c.Outgoing)
 	return slices.DeleteFunc(all, func(v cluster.Replica) bool { return v.ID == self })
 }
 
-// newestConfig returns the newest configuration that this replica or one that
-// answered has.
+// newestConfig returns the newest configuration known locally or from a response.
 func (r *Replica) newestConfig() *cluster.Config {
 	newest := &r.config
 	for _, a := range r.doubt.answers {
@@ -156,7 +150,7 @@ func (r *Replica) newestConfig() *cluster.Config {
 	return newest
 }
 
-// answerHowFar tells a replica in doubt where the log ends here.
+// handleTailQuery tells a recovering replica where the local log ends.
 func (r *Replica) answerHowFar(from cluster.NodeID, m *raftpb.Message) {
 	if r.frozen || len(m.GetContext()) != 8 {
 		return
@@ -184,7 +178,7 @@ func (r *Replica) answerHowFar(from cluster.NodeID, m *raftpb.Message) {
 	}
 }
 
-// hearHowFar takes an answer.
+// handleTailResp records the response to a tail query.
 func (r *Replica) hearHowFar(m *raftpb.Message) {
 	d := &r.doubt
 	var a howFar
@@ -193,7 +187,7 @@ func (r *Replica) hearHowFar(m *raftpb.Message) {
 	}
 	a.end = position{m.GetLogTerm(), m.GetIndex()}
 	if a.Leading {
-		// One that does not know yet that it was replaced is asked again.
+		// A stale leader is ignored and will be queried again.
 		if m.GetTerm() >= r.rn.BasicStatus().GetTerm() {
 			r.setFloor(a.end)
 		}
@@ -203,12 +197,12 @@ func (r *Replica) hearHowFar(m *raftpb.Message) {
 	r.countAnswers()
 }
 
-// countAnswers ends a round that all voters have answered.
+// maybeFinishQueryRound completes the round if all voters have responded.
 func (r *Replica) countAnswers() {
 	d := &r.doubt
 	config := r.newestConfig()
 	if config.Index == 0 {
-		return // an empty replica knows nobody; a leader has to fill it
+		return // an empty replica has no peers; it must wait for a leader
 	}
 	end := d.durable
 	for _, v := range others(config, r.id) {
@@ -223,14 +217,14 @@ func (r *Replica) countAnswers() {
 	d.rounds++
 	r.newRound()
 	if d.rounds == 1 && len(others(config, r.id)) > 0 {
-		d.askAt = 0 // once more, at once
+		d.askAt = 0 // start the second round immediately
 		return
 	}
 	d.askAt = r.ticks + askTicks
 	r.setFloor(end)
 }
 
-// setFloor takes over a floor. Each of them is right, so the lowest is.
+// setRecoveryTarget lowers the target to p. Every target is safe, so the lowest one is kept.
 func (r *Replica) setFloor(p position) {
 	d := &r.doubt
 	if !d.hasFloor || d.floor.reaches(p) {
@@ -239,7 +233,7 @@ func (r *Replica) setFloor(p position) {
 	r.settleDoubt()
 }
 
-// stored notes what is on stable storage now.
+// recordDurableTail advances the durable log position after w was synced.
 func (r *Replica) stored(w *wal.Write) {
 	if !r.doubt.open.Load() {
 		return
@@ -253,7 +247,7 @@ func (r *Replica) stored(w *wal.Write) {
 	r.settleDoubt()
 }
 
-// settleDoubt ends the doubt when the log reaches the floor.
+// maybeEndTailRecovery ends recovery if the durable log has reached the target.
 func (r *Replica) settleDoubt() {
 	d := &r.doubt
 	if d.hasFloor && d.durable.reaches(d.floor) {

@@ -16,13 +16,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// doubter is a replica in doubt: replica 1 of three, in term 5, whose log ends with
-// entry 3 of term 4.
+// recoveringReplica is a replica with an unverified tail, and its Host. It is replica 1 of three in term 5, and its log
+// ends with entry 3 of term 4.
 type doubter struct {
 	*Replica
 	t    *testing.T
 	log  *wal.Log
-	sent map[uint64]*raftpb.Message // the newest question, by whom it went to
+	sent map[uint64]*raftpb.Message // latest tail query, by recipient
 	lost map[cluster.NodeID]bool
 }
 
@@ -58,7 +58,6 @@ func (d *doubter) Send(_ cluster.NodeID, _ uint32, m Message) {
 	}
 }
 
-// Lost implements Host.
 func (d *doubter) StartOffspring(*Offspring)  {}
 func (d *doubter) Stored(*Replica)            {}
 func (d *doubter) Lost(n cluster.NodeID) bool { return d.lost[n] }
@@ -99,7 +98,7 @@ func (d *doubter) LeadershipChanged(*Replica) {}
 // Changed implements Host.
 func (d *doubter) Changed(*Replica) {}
 
-// ask lets time pass until the replica has asked again.
+// awaitQueries ticks until the replica has sent its tail queries again.
 func (d *doubter) ask() {
 	clear(d.sent)
 	for range askTicks + 1 {
@@ -107,7 +106,7 @@ func (d *doubter) ask() {
 	}
 }
 
-// answer answers the newest question to a replica.
+// respond responds to the latest tail query sent to replica from.
 func (d *doubter) answer(from, term uint64, end position, change func(*howFar)) {
 	q := d.sent[from]
 	require.NotNil(d.t, q, "replica %d was not asked", from)
@@ -128,7 +127,7 @@ func (d *doubter) answer(from, term uint64, end position, change func(*howFar)) 
 
 func leads(a *howFar) { a.Leading = true }
 
-// votesFor tells whether the replica would listen to a candidate whose log ends there.
+// votesFor reports whether the replica would consider a candidate whose log ends at end.
 func (d *doubter) votesFor(end position) bool {
 	return !d.abstains(&raftpb.Message{Type: raftpb.MsgVote.Enum(), LogTerm: new(end.term), Index: new(end.index)})
 }
@@ -136,7 +135,7 @@ func (d *doubter) votesFor(end position) bool {
 func TestACopyInDoubtVotesForNobodyBeforeItKnowsMore(t *testing.T) {
 	d := newDoubter(t)
 	require.False(t, d.votesFor(position{9, 99}))
-	for range 100 { // it stands for no election; Send sees to that
+	for range 100 { // Send fails the test if it campaigns
 		d.Tick()
 		d.Flush()
 	}
@@ -161,7 +160,7 @@ func TestALeaderThatWasReplacedIsNoAnswer(t *testing.T) {
 	d := newDoubter(t)
 	for range 3 {
 		d.ask()
-		d.answer(2, 4, position{4, 3}, leads) // of an earlier term, and does not know
+		d.answer(2, 4, position{4, 3}, leads) // a stale leader
 		if d.sent[3] != nil {
 			d.answer(3, 5, position{4, 3}, nil)
 		}

@@ -11,12 +11,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// What happens to a replica, in the order in which its host calls: time passes,
-// messages come, and a round ends by handing out what is to be stored and sent.
+// This file contains the entry points through which the host drives a replica: Tick, Step and Flush.
 
-// Tick lets the group's time pass. The host calls it no sooner than Timing.Tick
-// after the last call and never twice to catch up, or followers would break the
-// promise that leases rest on.
+// Tick advances the logical clock. The host must leave at least Timing.Tick between calls and never tick twice to catch
+// up; otherwise followers could vote before the leader's lease has expired.
 func (r *Replica) Tick() {
 	if !r.running() || r.frozen {
 		return
@@ -33,7 +31,7 @@ func (r *Replica) Tick() {
 	r.endGathering()
 	r.expireCalls(now)
 	if r.leading {
-		r.renewLease(now) // a single voter has nobody to answer
+		r.renewLease(now) // a single voter gets no heartbeat responses
 		if r.ticks-r.reads.askedAt >= askReadsAgain {
 			r.askQuorum()
 		}
@@ -45,7 +43,7 @@ func (r *Replica) Tick() {
 	r.statusOld = r.statusOld || r.ticks%uint64(r.timing.HeartbeatTicks) == 0
 }
 
-// Step takes a message from another replica, which lives on node from.
+// Step handles a message from a replica on node from.
 func (r *Replica) Step(from cluster.NodeID, m Message) {
 	if r.object(&m) {
 		return
@@ -70,14 +68,14 @@ func (r *Replica) Step(from cluster.NodeID, m Message) {
 		}
 		r.yield(raftMsg)
 	case raftpb.MsgHeartbeat:
-		// A leader tells of commits only up to what this replica has confirmed.
+		// A heartbeat's commit index never exceeds what this replica has acknowledged.
 		if last := r.log.LastIndex(); raftMsg.GetCommit() > last {
 			r.refuse(fmt.Errorf("the log ends at entry %d, but entry %d was confirmed: the volume has lost what was on stable storage",
 				last, raftMsg.GetCommit()))
 			return
 		}
 		if r.cut != 0 && raftMsg.GetCommit() > r.cut {
-			raftMsg.Commit = new(r.cut) // the next heartbeat tells the rest
+			raftMsg.Commit = new(r.cut) // the next heartbeat advances it further
 		}
 		if raftMsg.GetTerm() >= r.heardTerm {
 			r.heardTerm, r.heardAt, r.counted = raftMsg.GetTerm(), m.SentAt, m.Echo
@@ -99,8 +97,8 @@ func (r *Replica) Step(from cluster.NodeID, m Message) {
 		if r.leading && raftMsg.GetTerm() == r.raftTerm && m.Echo != 0 {
 			r.acknowledge(raftMsg.GetFrom(), m.Echo)
 		}
-		// To each answer the library sends a follower that is behind what it lacks. One
-		// that was busy for a while, starting for example, answers many heartbeats at once.
+		// Raft resends entries to a lagging follower for every response. A follower that was busy, for example starting
+		// up, responds to many heartbeats at once, so only one response per round is passed on.
 		if from := raftMsg.GetFrom(); raftMsg.GetTerm() == r.raftTerm && len(raftMsg.GetContext()) == 0 {
 			if slices.Contains(r.answered, from) {
 				return
@@ -122,18 +120,18 @@ func (r *Replica) Step(from cluster.NodeID, m Message) {
 	}
 }
 
-// mayCut notes that the library may drop the end of its log, down to an entry. Until that
-// is stored too, it must not hear of commits above: it would end the process.
+// recordPendingTruncation records that raft may truncate its log after index. Until the stored log is truncated too, a
+// higher commit index would make raft panic.
 func (r *Replica) mayCut(index uint64) {
 	if r.cut == 0 || index < r.cut {
 		r.cut = index
 	}
 }
 
-// maxSeen bounds what is kept of senders: one that is forgotten is seen again when it speaks.
+// maxSenderNodes bounds senderNodes. An evicted sender is added again with its next message.
 const maxSeen = 64
 
-// see notes where a replica lives, which may be no member here yet or any more.
+// recordSender remembers the node of a replica, which may not be in the local configuration.
 func (r *Replica) see(replica uint64, node cluster.NodeID) {
 	if len(r.seen) >= maxSeen {
 		clear(r.seen)
@@ -141,8 +139,7 @@ func (r *Replica) see(replica uint64, node cluster.NodeID) {
 	r.seen[replica] = node
 }
 
-// step feeds the library. Its errors say that a message came too late or was not
-// for us, and are part of normal life.
+// step passes m to raft. Errors indicate stale or misdirected messages and are expected.
 func (r *Replica) step(m *raftpb.Message) {
 	if r.alone != nil && m.GetTerm() > r.raftTerm {
 		r.wake()
@@ -152,8 +149,8 @@ func (r *Replica) step(m *raftpb.Message) {
 	}
 }
 
-// PeerUnreachable says that the connection to a node broke: a leader learns that
-// messages may be lost, a follower that its leader may be.
+// PeerUnreachable reports a broken connection to node. A leader assumes that messages were lost, and a follower that
+// its leader may have failed.
 func (r *Replica) PeerUnreachable(node cluster.NodeID) {
 	if !r.running() {
 		return
@@ -171,13 +168,12 @@ func (r *Replica) PeerUnreachable(node cluster.NodeID) {
 	}
 }
 
-// maxApplied is after how many bytes of applied entries the other replicas of a host have
-// their turn. A start replays the log through here.
+// maxApplyBytes is how many bytes of entries a replica applies before it yields to the host's other replicas. It also
+// paces log replay at startup.
 const maxApplied = 64 << 10
 
-// Flush ends a round: it proposes what has queued up and hands out what the
-// library wants written and sent. If there is a lot to apply it does a part of it, and
-// asks to be called again.
+// Flush ends a round: it proposes the queued writes and processes raft's Ready. If there is a lot to apply, it applies
+// a part and asks the host for another round.
 func (r *Replica) Flush() {
 	r.room.releaseEntries()
 	if !r.running() {
@@ -186,7 +182,7 @@ func (r *Replica) Flush() {
 	}
 	r.answered = r.answered[:0]
 	r.applyPostponed()
-	_ = r.proposeChange() // the coordinator asks again for one that was dropped
+	_ = r.proposeChange() // the coordinator retries a dropped change
 	r.proposeQueued()
 	r.askReads()
 	for before := r.compact.bytes; r.hasReady(); {
@@ -205,8 +201,8 @@ func (r *Replica) Flush() {
 	}
 }
 
-// handle carries out one Ready. Messages go first, because a snapshot message
-// speaks of the state before this Ready's entries are applied.
+// handleReady processes one Ready. Outgoing messages go first, because a snapshot message describes the state before
+// this Ready's entries are applied.
 func (r *Replica) handle(rd raft.Ready) {
 	if rd.SoftState != nil || rd.HardState != nil {
 		r.noteLeadership(rd)
@@ -227,7 +223,7 @@ func (r *Replica) handle(rd raft.Ready) {
 	r.serveReads()
 }
 
-// noteLeadership takes over what the library says about term, role and leader.
+// updateLeadership reacts to a change of term, role or leader in raft.
 func (r *Replica) noteLeadership(rd raft.Ready) {
 	b := r.rn.BasicStatus()
 	term := b.GetTerm()
@@ -259,8 +255,7 @@ func (r *Replica) noteLeadership(rd raft.Ready) {
 	r.announce()
 }
 
-// announce makes leadership and configuration visible to other goroutines and
-// tells the host.
+// announce publishes leadership and configuration to other goroutines and notifies the host.
 func (r *Replica) announce() {
 	r.leader.Store(r.raftLeader)
 	r.publish()
@@ -268,14 +263,14 @@ func (r *Replica) announce() {
 	r.host.LeadershipChanged(r)
 }
 
-// send gives one message to the transport, unless it can wait.
+// send passes m to the transport unless it can be deferred.
 func (r *Replica) send(m *raftpb.Message) {
 	if m.GetType() != raftpb.MsgApp || !r.hold(m) {
 		r.deliver(m)
 	}
 }
 
-// deliver gives one message to the transport, stamped for leases.
+// deliver adds lease timestamps to m and passes it to the transport.
 func (r *Replica) deliver(m *raftpb.Message) {
 	to := nodeOf(&r.config, m.GetTo())
 	if to == "" {
@@ -305,13 +300,13 @@ func (r *Replica) deliver(m *raftpb.Message) {
 		r.sendSnapshot(to, m)
 		return
 	case raftpb.MsgReadIndex, raftpb.MsgTransferLeader:
-		return // what a leader was asked as it stepped down goes back to who asked
+		return // never forwarded; the caller retries with the new leader
 	}
 	r.host.Send(to, r.partition, out)
 }
 
-// persist hands what the library wants stored to the log. Its responses are sent,
-// or stepped, once that is on stable storage.
+// persist writes the contents of a storage append message to the log. The attached responses are sent or stepped once
+// the write is on stable storage.
 func (r *Replica) persist(m *raftpb.Message) {
 	w := &wal.Write{Partition: r.partition, Replica: r.id, Entries: walEntries(m.GetEntries())}
 	promise := r.hard.note(m)

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// soonExpiryTicks is the interval between two sweeps for expired keys, as in Redis. While each sweep finds
-	// at most fewExpired, the interval grows up to expiryTicks, because each costs an entry in the log.
+	// minExpiryTicks is the interval between sweeps for expired keys, as in Redis. While sweeps find at most fewExpired
+	// keys, the interval grows up to maxExpiryTicks, because each sweep costs a log entry.
 	soonExpiryTicks = 2
 	expiryTicks     = 20
 	fewExpired      = 32
@@ -31,7 +31,7 @@ const (
 // sweeper schedules a leader's sweeps for expired keys.
 type sweeper struct {
 	next, pause uint64 // ticks: the next sweep, and the interval before it
-	// term and sequence name the last batch. Until it is applied, a sweep would find the same keys.
+	// term and sequence identify the last proposed sweep. Until it is applied, another sweep would find the same keys.
 	term, sequence uint64
 	// limit is the batch size while there is a backlog, else 0. bytes is the size of the store at the last sweep.
 	limit int
@@ -42,8 +42,8 @@ type sweeper struct {
 	hadTurn bool
 }
 
-// proposeExpiry deletes what has expired through the log, so that all replicas drop it at the same point. Reads hide
-// it already. It is called when a batch of writes could be proposed, and tells whether it proposed an entry.
+// proposeExpiry deletes expired keys through the log, so that all replicas drop them at the same index; reads already
+// hide them. It is called whenever a batch could be proposed, and reports whether it proposed an entry.
 func (r *Replica) proposeExpiry() bool {
 	s, p := &r.sweeper, &r.proposals
 	if r.ticks < s.next || s.term == r.raftTerm && p.applied < s.sequence {
@@ -66,7 +66,7 @@ func (r *Replica) proposeExpiry() bool {
 	payload := command.AppendBatchHeader(nil, r.id, p.sequence+1, e.now)
 	command.SetFormat(payload, e.format)
 	if err := r.replicate(command.AppendCommand(payload, e.args)); err != nil {
-		s.next = r.ticks + 1 // which finds them again
+		s.next = r.ticks + 1 // the next sweep finds the keys again
 		return false
 	}
 	p.sequence++
@@ -104,24 +104,24 @@ func (s *sweeper) schedule(ticks uint64, e *expired, nearlyFull bool) {
 	s.next = ticks + s.pause
 }
 
-// expired is the result of one sweep.
+// sweepResult holds the expired keys found by one sweep.
 type expired struct {
 	now        int64
-	limit      int      // of count
-	args       [][]byte // of expireCommand
-	format     int      // of the batch for it
-	count      int      // of keys and fields
-	bytes      int      // of args
+	limit      int      // maximum count
+	args       [][]byte // expireCommand and its keys
+	format     int      // batch format that the command needs
+	count      int      // keys and hash fields
+	bytes      int      // size of args
 	unfinished bool     // the sweep stopped before the end of the index
 }
 
 func (e *expired) isFull() bool { return e.count >= e.limit || e.bytes >= maxExpiryBytes }
 
-// find needs the store's lock for writing.
+// find collects expired keys. The caller must hold the store's write lock.
 func (e *expired) find(st *store.Store) {
 	add := func(key []byte) {
 		if e.isFull() || command.IsLocked(st, key, nil) {
-			return // the next round finds it again
+			return // a later sweep finds it again
 		}
 		before, room := e.count, e.limit-e.count
 		e.count++

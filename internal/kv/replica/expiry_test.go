@@ -11,8 +11,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
-// TestExpiredFieldsAreDeletedForBuildsThatKnowThem, all of them in the end, and keys in batches
-// that older builds read.
+// TestFieldExpiryUsesNewerFormat checks that all expired fields are eventually deleted, and that sweeps of keys alone
+// use a format that older versions can read.
 func TestExpiredFieldsAreDeletedForBuildsThatKnowThem(t *testing.T) {
 	const fields = 2500
 	s := newLoneStand(t)
@@ -24,20 +24,20 @@ func TestExpiredFieldsAreDeletedForBuildsThatKnowThem(t *testing.T) {
 	s.submit("HSET", "h", "stays", "v")
 	s.submit("SET", "k", "v", "PX", "100000")
 	s.sync()
-	s.sync() // what had come meanwhile
+	s.sync() // the writes queued meanwhile
 	places := func() int {
 		st := s.r.Store()
 		it, _ := st.Get([]byte("h"))
 		h := keyspace.OpenHash(st, []byte("h"), it, 0)
 		return h.Places()
 	}
-	// format is that of the newest entry.
+	// format returns the batch format of the last entry.
 	format := func() uint8 {
 		entries, err := s.r.log.Entries(s.r.log.LastIndex(), s.r.log.LastIndex()+1, 1<<20)
 		require.NoError(t, err)
 		return entries[0].Data[0]
 	}
-	pass := func() { // enough ticks for a look, wherever the leader is between two, and what follows it
+	pass := func() { // enough ticks for a sweep and its follow-ups
 		for range 2 * expiryTicks {
 			s.r.Tick()
 			s.sync()
@@ -58,8 +58,8 @@ func TestExpiredFieldsAreDeletedForBuildsThatKnowThem(t *testing.T) {
 	require.EqualValues(t, 1, format())
 }
 
-// TestWhatExpiresIsDeletedSoon: programs count keys and wait for expired events. If something expires all
-// the time, the log gets an entry for it once in a while only.
+// TestExpiredKeysAreDeletedPromptly matters for clients that count keys or wait for expired events. Continuous expiry
+// must still add only occasional log entries.
 func TestWhatExpiresIsDeletedSoon(t *testing.T) {
 	s := newLoneStand(t)
 	tick := func(n int) {

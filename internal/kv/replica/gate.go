@@ -11,38 +11,37 @@ import (
 
 // Gate keeps the replicas of a partition within their memory and disk limits. Only the owner of the replica calls it.
 type Gate interface {
-	// Admit sorts the writes that are about to be proposed, keeping their order. Refused writes have their reply. If
-	// some have to wait, the gate wakes the replica later. It may reuse the slice.
+	// Admit classifies the writes that are about to be proposed, preserving their order, and sets the reply of refused
+	// writes. If any must wait, the gate wakes the replica later. It may reuse the slice.
 	Admit(r *Replica, writes []*Request) Admission
 	// Account reports the replica's size after every change.
 	Account(size capacity.Replica, garbage capacity.Garbage) capacity.Pressure
-	// MayApply tells whether a follower may apply entries now. If not, the gate wakes the replica later.
+	// MayApply reports whether a follower may apply entries now. If not, the gate wakes the replica later.
 	MayApply(r *Replica) bool
-	// ReserveLog tells whether the log has room for a leader's entries of that size, and counts them until ReleaseLog.
+	// ReserveLog reserves log space for entries from the leader until ReleaseLog, and reports whether there was enough.
 	ReserveLog(bytes int64) bool
 	ReleaseLog(bytes int64)
-	// Fits tells whether the node has memory for another copy of so much data. Any goroutine may call it.
+	// Fits reports whether the node has memory for that much additional data. It is safe to call from any goroutine.
 	Fits(bytes int64) bool
 }
 
 // Admission is a Gate's decision about a batch of writes.
 type Admission struct {
 	Admitted, Refused, Waiting []*Request
-	// Bytes is what the admitted writes may add.
+	// Bytes is the most that the admitted writes can add.
 	Bytes int64
 }
 
 // collectBytes is how much a replica compacts in a tick while the node has too much garbage.
 const collectBytes = 1 << 20
 
-// room is a replica's side of its Gate.
+// gateState is a replica's bookkeeping for its Gate.
 type room struct {
 	gate     Gate // nil: no limits
 	pressure capacity.Pressure
 	// reserved has the bytes that were admitted for each batch that is not applied yet, oldest first.
 	reserved []reservation
-	// postponed are the library's requests to apply entries, which wait for memory. The library stops handing out
-	// more after maxApplied bytes.
+	// postponed holds raft's apply messages that are waiting for memory. Raft stops producing them after maxApplyBytes.
 	postponed []*raftpb.Message
 	accepted  int64       // bytes of a leader's entries that were stepped in this round
 	loading   atomic.Bool // see reload.go
@@ -53,8 +52,9 @@ type reservation struct {
 	bytes    int64
 }
 
-// acceptEntries tells whether the log has room for a leader's entries. If not, the follower drops the message as the network
-// might: the leader resends the entries, and its heartbeats still advance the commit index.
+// acceptEntries reserves log space for the leader's entries and reports whether it succeeded. If not, the follower
+// drops the message as if the network had lost it: the leader resends the entries, and its heartbeats still advance the
+// commit index.
 func (m *room) acceptEntries(entries []*raftpb.Entry) bool {
 	if m.gate == nil || len(entries) == 0 {
 		return true
@@ -84,7 +84,7 @@ func (q *queue) hasWrites() bool {
 	return len(q.writes) > 0
 }
 
-// passGate returns the writes for which there is room. The others are answered, or go back into the queue.
+// admitByCapacity returns the writes that the gate admits. The others are refused or requeued.
 func (r *Replica) passGate(writes []*Request) []*Request {
 	if r.room.gate == nil || len(writes) == 0 {
 		return writes
@@ -93,7 +93,7 @@ func (r *Replica) passGate(writes []*Request) []*Request {
 	if len(a.Waiting) > 0 {
 		r.queue.putBack(a.Waiting)
 	} else if len(a.Admitted) == 0 && r.queue.hasWrites() {
-		r.host.Wake(r) // no entry follows whose completion would do it
+		r.host.Wake(r) // no log write will complete and wake the replica
 	}
 	if a.Bytes > 0 {
 		r.room.reserved = append(r.room.reserved, reservation{sequence: r.proposals.sequence + 1, bytes: a.Bytes})
@@ -110,8 +110,8 @@ func (r *Replica) releaseUnproposed() {
 	}
 }
 
-// account reports the replica's size to the gate. After an entry it runs before the replies go out: clients count on the
-// room that they have freed.
+// reportUsage reports the replica's size to the gate. It runs before an entry's replies are sent, so that clients can
+// immediately use the space that they freed.
 func (r *Replica) account() {
 	m := &r.room
 	if m.gate == nil || r.rn == nil {
@@ -154,14 +154,14 @@ func (r *Replica) collectGarbage() {
 	r.account()
 }
 
-// applyOrPostpone handles the library's request to apply entries.
+// applyOrPostpone handles an apply message from raft.
 func (r *Replica) applyOrPostpone(m *raftpb.Message) {
 	r.room.postponed = append(r.room.postponed, m)
 	r.applyPostponed()
 }
 
-// applyPostponed applies committed entries. A follower waits while a snapshot pins so much memory that overwriting
-// more would exceed the node's limit. Its log still takes and confirms entries, so the group does not wait for it.
+// applyPostponed applies committed entries. A follower waits while a snapshot pins so much memory that further
+// overwrites would exceed the node's limit. It still appends and acknowledges entries, so the group is not delayed.
 func (r *Replica) applyPostponed() {
 	for m := &r.room; len(m.postponed) > 0 && r.running(); {
 		if r.isLoading() || m.gate != nil && !r.leading && r.outdated == "" && !m.gate.MayApply(r) {

@@ -9,41 +9,36 @@ import (
 
 // # Configurations
 //
-// A change of members counts from when it is applied, and a replica that comes back
-// applies only up to the commit index that its log knows. So after a loss of power it may
-// have an older configuration than before, and that of a removed replica as well. Nobody
-// is elected by that who should not be:
+// A membership change takes effect when it is applied, and a restarted replica applies only up to the commit index in
+// its log. After a power loss, a replica, even a removed one, may therefore have an older configuration than before.
+// Elections remain safe:
 //
-//   - A leader proposes a change when it has applied the one before (the library sees to
-//     it; one that has just been elected applies all that it found first). So whoever has
-//     the entry of change k+1 in its log was told in the same message that change k is
-//     committed, and persist writes both at once. It starts with change k applied.
-//   - A candidate with configuration j has no change j+2 in its log, or it would have more
-//     than j. If j+2 is committed, a quorum of configuration j+1 has it. Every quorum of j
-//     has a voter in common with that one: of two configurations in a row one is joint and
-//     asks majorities of both, or they differ in one voter or in learners. That voter's
-//     log is the newer one, and it denies its vote.
-//   - So who is elected has applied the newest committed change or the one before, and by
-//     the same voters in common it has all that is committed, and nobody else leads its
-//     term.
+//   - A leader proposes a change only after applying the previous one (raft enforces this,
+//     and a new leader first applies its whole log). A replica that has change k+1 in its
+//     log thus learned from the same message that change k is committed, and persist writes
+//     both atomically. It restarts with change k applied.
+//   - A candidate with configuration j therefore does not have change j+2 in its log. If j+2
+//     is committed, a quorum of configuration j+1 has it. Every quorum of j intersects that
+//     quorum: of two consecutive configurations, either one is joint and needs both
+//     majorities, or they differ in one voter or only in learners. The common voter has the
+//     more up-to-date log and denies its vote.
+//   - The winner has thus applied the latest committed change or the one before. By the same
+//     intersection, it has all committed entries and is the only leader of its term.
 //
-// What an older configuration can do is to need a vote of a replica that was removed. That
-// is why such a replica takes part until it is deleted, and why a change is reported to the
-// coordinator, which deletes by it, only when its commit is on stable storage
-// (settleMembers), whatever Sync says. And it is why it may not insist on entries that only
-// it has: see yield.
+// An older configuration may, however, need the vote of a removed replica. So a removed replica participates until it
+// is deleted, and the coordinator, which deletes it, learns of a change only once its commit is on stable storage,
+// regardless of Sync (persistConfigCommit). For the same reason, a removed replica must not deny a vote because of
+// entries that only it has; see favorSoleVoter.
 
-// hardState is what the library wants remembered. A term or a vote is a promise and is
-// written at once. How far the group has committed is none: whoever forgets it learns
-// it again. So it rides on the next entries, or is written with a tick when there are
-// none; with a write of its own every entry would cost the log two.
+// hardState tracks raft's HardState. A new term or vote is written immediately. The commit index can be relearned after
+// a crash, so it is piggybacked on the next entries or written on the next tick; writing it separately would double the
+// number of log writes.
 type hardState struct {
 	newest wal.HardState
-	owed   bool // newest has a commit index that is not written yet
+	owed   bool // newest has not been written yet
 }
 
-// note takes over what a message for the log carries, and tells whether that must be
-// written now.
+// update records the HardState in a storage append message and reports whether it must be written immediately.
 func (h *hardState) note(m *raftpb.Message) (promise bool) {
 	if m.Term == nil {
 		return false
@@ -54,15 +49,15 @@ func (h *hardState) note(m *raftpb.Message) (promise bool) {
 	return promise
 }
 
-// take returns what is to be written.
+// take returns the state to write and marks it clean.
 func (h *hardState) take() *wal.HardState {
 	h.owed = false
 	hard := h.newest
 	return &hard
 }
 
-// settleMembers puts on stable storage that the newest configuration is committed, and
-// then reports it.
+// persistConfigCommit syncs the commit index that covers the current configuration, and then reports the configuration
+// in Status.
 func (r *Replica) settleMembers() {
 	config := r.config
 	r.host.Write(&wal.Write{Partition: r.partition, Replica: r.id, HardState: r.hard.take(), Pledge: true, Done: func() {
@@ -74,17 +69,17 @@ func (r *Replica) settleMembers() {
 	}})
 }
 
-// writeOwed writes a commit index that no entry has taken along.
+// flushCommitIndex writes a commit index that was not piggybacked on an entry.
 func (r *Replica) writeOwed() {
 	if r.hard.owed {
 		r.host.Write(&wal.Write{Partition: r.partition, Replica: r.id, HardState: r.hard.take(), NoSync: true})
 	}
 }
 
-// yield has this replica, which was removed, vote for the group's only voter whatever else is in
-// its own log. What was committed is in that voter's log: without it there is no majority, neither
-// of the newest configuration nor of the one before. So what this replica has beyond it was not
-// committed. But the voter may not know that the change is, and then asks for this vote in vain.
+// favorSoleVoter makes a removed replica vote for the group's only voter even if its own log is longer. That voter is
+// part of every majority of the current and the previous configuration, so it has all committed entries and the extra
+// ones here are uncommitted. The voter may not know that the change is committed, and would then wait for this vote
+// forever.
 func (r *Replica) yield(m *raftpb.Message) {
 	if r.state != cluster.ReplicaRemoved || len(r.config.Voters) != 1 || len(r.config.Outgoing) > 0 ||
 		r.config.Voters[0].ID != m.GetFrom() || m.GetIndex() < r.config.Index {

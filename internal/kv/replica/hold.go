@@ -9,64 +9,61 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// A backup is of one moment over all partitions: what is in it must not lack a write that was
-// acknowledged before another one that is there began. So who makes one has the leaders of all
-// partitions hold. Each proposes no more writes, lets those on their way be applied, and
-// freezes its state. When all have done so, all go on. Why that is enough:
+// A backup is a consistent snapshot of all partitions: if it contains a write, it contains every write acknowledged
+// before that one started. To take it, the backup pauses writes on all leaders. Each stops proposing, applies its
+// in-flight writes and freezes its state. When all are frozen, all resume. This is sufficient:
 //
-//   - Let v be in the frozen state of one partition, and u be acknowledged before v began, in
-//     another one. All that this leader had proposed is in its frozen state, so if u is not, it
-//     was acknowledged after that.
-//   - This leader acknowledges nothing between freezing and going on. Nobody else does either:
-//     as it goes on it proves that it still leads in the term in which it froze, by its lease or
-//     by asking a quorum (see proveLead). Without the proof there is no backup.
-//   - So u was acknowledged after this leader was told to go on, when all had frozen. Then v began
-//     later than that, and is in no frozen state.
+//   - Let write v be in the frozen state of one partition, and let write u in another
+//     partition be acknowledged before v started. A frozen state contains everything that its
+//     leader proposed, so if u is missing, it was acknowledged after the freeze.
+//   - That leader acknowledges nothing between freezing and resuming, and neither does any
+//     other replica: on resuming, it confirms by lease or quorum that it still leads the same
+//     term (see confirmLeadership). Otherwise the backup fails.
+//   - So u was acknowledged after the leader resumed, when all partitions were frozen. Then v
+//     started later still and cannot be in a frozen state, a contradiction.
 //
-// It holds for what followers show as well: they have nothing that is not in the leader's log.
+// The argument extends to reads from followers, which have nothing that is not in the leader's log.
 //
-// A transaction over several partitions that is under way ends before the states are frozen, or is given
-// back: see endInHold.
+// An in-flight cross-partition transaction completes before the freeze or is rejected; see drainTxnsDuringPause.
 //
-// Reads go on meanwhile. A hold that nobody ends is over by itself, and then it is void.
+// Reads continue during a pause. A pause that is not ended times out, which invalidates it.
 
-// Errors of holds.
+// Errors returned for write pauses.
 var (
 	errHoldOver  = errors.New("the write pause ended before all partitions were frozen")
 	errHeldTwice = errors.New("writes are paused for another backup")
 )
 
-// hold is a time without new writes.
+// writePause is a period during which the leader proposes no new writes.
 type hold struct {
 	name  string
 	until int64                // monotonic
 	done  func(*Frozen, error) // nil once the state is frozen
-	split *splitting           // not nil: it is for that and no backup
+	split *splitting           // set if the pause is for a split rather than a backup
 }
 
-// Frozen is the state of a partition at one moment. It keeps memory until Release.
+// Frozen is a point-in-time snapshot of a partition. It pins memory until Release.
 type Frozen struct {
 	Partition   uint32
-	Index, Term uint64 // of the last entry in it
-	Newest      int64  // time of the newest batch in it, in milliseconds since the Unix epoch
+	Index, Term uint64 // of the last included entry
+	Newest      int64  // time of the last included batch, in Unix milliseconds
 	Revision    uint64
-	Keys, Bytes uint64 // as in the status
-	Splits      int    // as well
+	Keys, Bytes uint64 // as in ReplicaStatus
+	Splits      int    // as in ReplicaStatus
 	snapshot    *store.Snapshot
 }
 
-// WriteTo writes the state as the store does. It may be called until Release.
+// WriteTo writes the state in the store's snapshot format. It may be called until Release.
 func (f *Frozen) WriteTo(w io.Writer) (int64, error) { return f.snapshot.WriteTo(w) }
 
-// Open returns the state as something to read. Closing it releases it.
+// Open returns a reader for the state. Closing the reader releases f.
 func (f *Frozen) Open() io.ReadCloser { return newSnapshotBody(f.snapshot) }
 
-// Release gives the memory back. Nobody may read the state any more.
+// Release frees the pinned memory. The state must not be read afterwards.
 func (f *Frozen) Release() { f.snapshot.Release() }
 
-// Hold begins a hold, if this replica leads and can serve. done is called once, by the owner:
-// with the frozen state, or with why there is none, which is cluster.ErrNotLeader if another
-// replica has to be asked. Until is on the monotonic clock.
+// PauseWrites pauses writes until the monotonic time until at the latest. The owner calls done once, with the frozen
+// state or an error. The error is cluster.ErrNotLeader unless this replica is the leader and ready to serve.
 func (r *Replica) Hold(name string, until int64, done func(*Frozen, error)) {
 	switch {
 	case !r.leading || !r.running() || r.appliedTerm != r.raftTerm || r.HandingOver():
@@ -78,7 +75,7 @@ func (r *Replica) Hold(name string, until int64, done func(*Frozen, error)) {
 	}
 }
 
-// isOver tells whether what a hold waits for has come.
+// isComplete reports whether the state has been frozen or the split proposed.
 func (h *hold) isOver() bool {
 	if h.split != nil {
 		return h.split.isProposed()
@@ -86,20 +83,20 @@ func (h *hold) isOver() bool {
 	return h.done == nil
 }
 
-// isHeld tells whether no writes may be proposed now.
+// writesPaused reports whether a write pause is in effect.
 func (r *Replica) isHeld() bool {
 	r.expireHold()
 	return r.held != nil
 }
 
-// expireHold ends a hold whose time is over.
+// expirePause ends a pause that has timed out.
 func (r *Replica) expireHold() {
 	if r.held != nil && !r.held.split.isProposed() && r.clock.Monotonic() >= r.held.until {
 		r.endHold(errHoldOver)
 	}
 }
 
-// endHold lets writes go on. Who waits for the state gets the error.
+// endPause resumes writes. A caller that is still waiting for the frozen state gets err.
 func (r *Replica) endHold(err error) {
 	h := r.held
 	if h == nil {
@@ -112,8 +109,8 @@ func (r *Replica) endHold(err error) {
 	}
 }
 
-// freeze takes the state of a replica that holds, once all that it has proposed is applied. It is
-// called at the end of a round.
+// advancePause runs at the end of a round. During a pause, it proposes the pending split, or freezes the state once all
+// proposals are applied.
 func (r *Replica) freeze() {
 	h := r.held
 	if h == nil || h.isOver() {
@@ -138,8 +135,8 @@ func (r *Replica) freeze() {
 	done(f, nil)
 }
 
-// GoOn ends a hold. proven is called once, by the owner: with nil if no replica of the partition
-// can have taken a write between freezing and this call.
+// ResumeWrites ends a pause. The owner calls onConfirm once, with nil if no replica of the partition can have accepted
+// a write between the freeze and this call.
 func (r *Replica) GoOn(name string, proven func(error)) {
 	h := r.held
 	if h == nil || h.name != name || h.done != nil || h.split != nil {
@@ -150,16 +147,16 @@ func (r *Replica) GoOn(name string, proven func(error)) {
 	r.proveLead(proven)
 }
 
-// StopHold ends a hold that came to nothing.
+// CancelPause aborts the named pause.
 func (r *Replica) StopHold(name string) {
 	if r.held != nil && r.held.name == name {
 		r.endHold(errHoldOver)
 	}
 }
 
-// proveLead calls proven with nil if nobody else can have led the group up to now. A leader that is
-// alone, or has a lease, knows. Another one asks a quorum: whoever answers in this term had not
-// voted in a later one before.
+// confirmLeadership calls onConfirm with nil if no other replica can have become leader so far. A leader with a lease
+// or on the fast path knows this already. Otherwise it asks a quorum: a voter that responds in this term has not voted
+// in a later one.
 func (r *Replica) proveLead(proven func(error)) {
 	monotonic, wall := readBoth(r.clock)
 	check, ok := r.lease.begin(monotonic)

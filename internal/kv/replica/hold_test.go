@@ -15,10 +15,10 @@ import (
 
 const holdTime = 250 * time.Millisecond
 
-// held is a hold as a test sees it.
+// pauseResult records the callbacks of a write pause.
 type held struct {
 	frozen *Frozen
-	err    error // of freezing
+	err    error // from PauseWrites
 	proven []error
 }
 
@@ -34,7 +34,7 @@ func (s *stand) goOn(name string, h *held) {
 	s.round()
 }
 
-// has returns how many keys a frozen state has.
+// keys returns the number of keys in the frozen state.
 func (h *held) keys(t *testing.T) int {
 	var b bytes.Buffer
 	_, err := h.frozen.WriteTo(&b)
@@ -81,7 +81,7 @@ func TestAHoldWithoutALeaseAsksAQuorumWhetherItStillLeads(t *testing.T) {
 	require.Empty(t, h.proven)
 	asked := s.take(raftpb.MsgHeartbeat)
 	require.NotEmpty(t, asked)
-	s.r.reads.expire(s.r, s.clock.mono+time.Hour.Nanoseconds()) // which is about calls that wait
+	s.r.reads.expire(s.r, s.clock.mono+time.Hour.Nanoseconds()) // must not drop the confirmation
 	s.step(2, &raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), Term: new(s.r.raftTerm), Context: asked[0].GetContext()})
 	require.Equal(t, []error{nil}, h.proven)
 
@@ -107,7 +107,7 @@ func TestAHoldIsVoidWhenItsTimeIsOverOrItsLeaderHasGone(t *testing.T) {
 	require.ErrorIs(t, h.proven[0], errHoldOver)
 
 	s.submit("SET", "k", "v")
-	h = s.hold("late") // it waits for the write
+	h = s.hold("late") // waits for the in-flight write
 	s.clock.advance(holdTime)
 	s.r.Tick()
 	require.ErrorIs(t, h.err, errHoldOver)
@@ -143,7 +143,7 @@ func TestALeaderWhoseHandOverCameToNothingHoldsAndSplits(t *testing.T) {
 	s.round()
 	require.NotEmpty(t, s.take(raftpb.MsgTimeoutNow))
 	require.ErrorIs(t, s.hold("cut").err, cluster.ErrNotLeader)
-	for range 2 * timing.ElectionTicks { // voter 2 does not stand, but it answers
+	for range 2 * timing.ElectionTicks { // voter 2 responds but does not campaign
 		s.clock.advance(timing.Tick)
 		s.r.Tick()
 		s.step(2, &raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), Term: new(s.r.raftTerm)})

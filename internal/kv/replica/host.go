@@ -16,66 +16,64 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// Outcome says what became of a call.
+// Outcome is the result of submitting a request.
 type Outcome uint8
 
 // The outcomes.
 const (
-	// Done: the command was executed and the reply is set.
+	// Done means that the command was executed and the reply is set.
 	Done Outcome = iota
-	// NotExecuted: the command was not executed and never will be.
+	// NotExecuted means that the command was not executed and never will be.
 	NotExecuted
-	// Unknown: the command may be executed, now or later, or not.
+	// Unknown means that the command may have been executed, or may be later.
 	Unknown
-	// Waiting is no end: the call found nothing and waits here; another outcome follows.
+	// Waiting means that a blocking command is now blocked at this replica. A final outcome follows.
 	Waiting
 )
 
-// Request is a call on its way through a node.
+// Request is a command call with its routing state.
 type Request struct {
 	Call      *command.Call
 	Partition uint32
-	// Deadline is on the monotonic clock: after it nobody waits any more.
+	// Deadline is the monotonic time at which the caller stops waiting.
 	Deadline int64
-	// Waited: it was held back because nobody was known to lead its partition.
+	// Waited is set if the request was delayed because its partition had no known leader.
 	Waited bool
-	// Origin, Sequence and Asked, the node that it went to last, are the host's own.
+	// Origin, Sequence and LastNode, the node that the request was last sent to, are for the host's use.
 	Origin   any
 	Sequence uint64
 	Asked    cluster.NodeID
 	// Peer is the node that forwarded the call; empty if its client is connected to this one.
 	Peer cluster.NodeID
-	// Hold is until when, on the monotonic clock, the host may keep a read that has
-	// nothing to tell yet; 0 before it was first answered.
+	// PollUntil is the monotonic time until which the host may hold a long poll that has no result yet. It is 0 until
+	// the read has run once.
 	Hold int64
-	// Wait is set for a write that may wait for elements.
+	// Wait is set for a blocking command.
 	Wait *Wait
-	// Sent is set for a write that came from another node, or has been sent to one.
+	// Forwarding is set for a write that was forwarded from or to another node.
 	Sent *Sent
-	// Published: a script of the call has published messages, which the host was given before the call was finished.
+	// Published is set if a script in the call published messages. The host receives them before Finish.
 	Published bool
-	// Delay is the Gate's own: how long the write has waited for room.
+	// Delay is for the Gate's use. It tracks how long the write has waited for capacity.
 	Delay capacity.Delay
 }
 
-// IsWrite tells whether the command goes through the log.
+// IsWrite reports whether the command goes through the log.
 func (r *Request) IsWrite() bool { return r.Call.Spec.IsWrite() }
 
-// Message is a Raft message on its way to another node, with the time stamps
-// that leases need.
+// Message is a Raft message with the timestamps that leases need.
 type Message struct {
 	Raft *raftpb.Message
 	// SentAt is the sender's monotonic clock in nanoseconds, on heartbeats.
 	SentAt int64
-	// Echo is, on a heartbeat response, the SentAt of the heartbeat that it answers. On a
-	// heartbeat it is for how many nanoseconds the leader counts on the voters that hear
-	// it; 0 from builds that count on the whole election timeout.
+	// Echo is, in a heartbeat response, the SentAt of the heartbeat. In a heartbeat it is the lease duration in
+	// nanoseconds that the leader relies on, or 0 from older versions, which rely on the full election timeout.
 	Echo int64
-	// Spare: it may wait some milliseconds for the next ones; see spare.go.
+	// Deferrable is set if the message may be delayed a few milliseconds for batching; see deferred_replication.go.
 	Spare bool
 }
 
-// SnapshotHeader says what a snapshot stream carries.
+// SnapshotHeader describes a snapshot stream.
 type SnapshotHeader struct {
 	Partition uint32
 	From, To  uint64 // replica IDs
@@ -85,8 +83,8 @@ type SnapshotHeader struct {
 	Meta      SnapshotMeta
 }
 
-// Host is what a replica needs from the process that it lives in. All methods
-// return at once; except for Wake and Post they are called by the owner only.
+// Host is the environment in which a replica runs. No method blocks. Unless noted otherwise, methods are called only by
+// the owner.
 type Host interface {
 	// Send hands a message to the transport. Messages may be lost, not
 	// reordered for one receiver.
@@ -102,43 +100,41 @@ type Host interface {
 	Wake(r *Replica)
 	// Background runs fn on a goroutine of its own.
 	Background(fn func())
-	// BeginCompaction tells whether the replica may write a snapshot of its state
-	// now. A node has one compaction under way at a time: many are due together, and
-	// each takes as much of the processor and of the disk as it is let.
+	// BeginCompaction reports whether the replica may write a snapshot now. A node runs one compaction at a time,
+	// because many become due together and each uses as much CPU and disk bandwidth as it can get.
 	BeginCompaction() bool
-	// EndCompaction makes room for the next; any goroutine may call it.
+	// EndCompaction allows the next compaction to start; any goroutine may call it.
 	EndCompaction()
-	// Pace returns a function that long work off the owner's goroutine calls between
-	// small pieces. It makes the work yield to what clients wait for: it rests so many
-	// times as long as it works. Any goroutine may call Pace, one the function.
+	// Pace returns a function that background work calls between small steps to yield to client requests. The function
+	// sleeps for the given multiple of the time spent working. Any goroutine may call Pace, but only one may use the
+	// result.
 	Pace(times int) (rest func())
-	// Finish returns a request that was submitted.
+	// Finish reports the outcome of a submitted request.
 	Finish(req *Request, o Outcome)
 	// LeadershipChanged is called when the leader, the term or the
 	// configuration that this replica knows has changed.
 	LeadershipChanged(r *Replica)
-	// Publish sends what the commands of a batch have published. It may keep the texts, and not the slice.
+	// Publish delivers the pub/sub messages of a batch. It may retain their contents but not the slice.
 	Publish(messages []command.Message)
 	// Changed is called after a batch of commands was applied.
 	Changed(r *Replica)
-	// StartOffspring starts this node's replica of a new partition that was split from one.
+	// StartChild starts the local replica of a partition created by a split.
 	StartOffspring(p *Offspring)
-	// Stored is called when a snapshot of the state is on stable storage.
+	// SnapshotStored is called when a snapshot of the state is on stable storage.
 	Stored(r *Replica)
-	// Lost tells whether a node's volume is known to be gone for good.
+	// Lost reports whether a node's volume is known to be permanently lost.
 	Lost(node cluster.NodeID) bool
 }
 
-// Clock tells the time.
+// Clock provides monotonic and wall time.
 type Clock interface {
-	// Monotonic returns nanoseconds that never jump. They may stand still while the
-	// machine sleeps.
+	// Monotonic returns a time in nanoseconds that never jumps. It may stop while the machine is suspended.
 	Monotonic() int64
-	// WallMillis returns milliseconds since the Unix epoch, which go into data.
+	// WallMillis returns the Unix time in milliseconds, for use in stored data.
 	WallMillis() int64
 }
 
-// BothClocks is a Clock that reads the two at once, both in nanoseconds, in half the time.
+// DualClock is a Clock that reads both times, in nanoseconds, for the cost of one reading.
 type BothClocks interface {
 	Clock
 	Both() (monotonic, wall int64)
@@ -152,14 +148,14 @@ func readBoth(c Clock) (monotonic, wall int64) {
 	return monotonic, c.WallMillis() * 1e6
 }
 
-// Options make a Replica.
+// Options configures a Replica.
 type Options struct {
 	Partition uint32
-	// Partitions is their number in the cluster.
+	// Partitions is the number of partitions in the cluster.
 	Partitions uint32
-	// Slots are those that the partition began with.
+	// Slots is the partition's initial slot range.
 	Slots ring.Range
-	// Databases says which databases of the cluster are whole.
+	// Databases identifies the single-partition databases.
 	Databases ring.Layout
 	ID        uint64
 	Node      cluster.NodeID
@@ -170,48 +166,45 @@ type Options struct {
 	FS        vfs.FS
 	// SnapshotDir is where snapshot files go.
 	SnapshotDir string
-	// Seed keys the hash function of the store; all replicas of a partition have
-	// the same.
+	// Seed seeds the store's hash function. It is the same on all replicas of a partition.
 	Seed   uint64
 	Logger *slog.Logger
 	Timing Timing
-	// HistoryBytes is how much of the newest changes is kept for watches.
+	// HistoryBytes is the size of the change history kept for watches.
 	HistoryBytes int
-	// State is what the newest snapshot in the log has, if somebody has it already; nil: it is
-	// read.
+	// State is the already loaded content of the log's latest snapshot. If nil, the snapshot is read from disk.
 	State *store.Store
-	// Newborn is what a split has made just now, if it is that; nil: the replica begins in another way.
+	// Child is set if the replica was just created by a split.
 	Newborn *Offspring
-	// Settings are the cluster's; they can be changed by SetSettings.
+	// Settings are the cluster settings; see also SetSettings.
 	Settings cluster.Settings
 }
 
-// Timing sets the pace of a group. All members of a cluster use the same.
+// Timing holds the Raft timing parameters. They must be the same on all nodes of a cluster.
 type Timing struct {
 	// Tick is the shortest time between two calls of Replica.Tick.
 	Tick time.Duration
-	// HeartbeatTicks and ElectionTicks count ticks. A follower stands for
-	// election after ElectionTicks to 2 x ElectionTicks-1 without its leader.
+	// HeartbeatTicks and ElectionTicks are as in raft.Config. A follower campaigns after ElectionTicks to
+	// 2*ElectionTicks-1 ticks without a leader.
 	HeartbeatTicks, ElectionTicks int
-	// PromiseTicks is for how many ticks a voter that has heard its leader helps nobody
-	// to replace it. It is what leases rest on, and how soon a leader is replaced whose
-	// process died. It is not above ElectionTicks.
+	// LeaseTicks is how long a voter refuses to vote after hearing from its leader. It bounds the leader's lease and
+	// determines how soon a crashed leader is replaced. It must not exceed ElectionTicks.
 	PromiseTicks int
 }
 
-// DefaultTiming elects a new leader 0.7 to 1.4 seconds after the old one was last heard
-// of, and after 0.4 if the connection to it broke.
+// DefaultTiming returns a Timing that elects a new leader 0.7 to 1.4 seconds after the last contact with the old one,
+// or after 0.4 seconds if the connection broke.
 func DefaultTiming() Timing {
 	return Timing{Tick: 50 * time.Millisecond, HeartbeatTicks: 2, ElectionTicks: 14, PromiseTicks: 8}
 }
 
-// promise is how long a voter that just heard its leader refuses to vote for another
-// one. The first tick may come right after the message, so one tick does not count.
+// leaseDuration returns how long a voter refuses to vote after hearing from its leader. The first tick may follow the
+// message immediately, so it does not count.
 func (t Timing) promise() time.Duration {
 	return time.Duration(t.PromiseTicks-1) * t.Tick
 }
 
-// longestPromise is what a leader of an earlier build counts on.
+// maxLeaseDuration returns the lease duration that leaders of older versions rely on.
 func (t Timing) longestPromise() time.Duration {
 	return time.Duration(t.ElectionTicks-1) * t.Tick
 }

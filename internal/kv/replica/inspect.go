@@ -6,8 +6,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Inspect fills in what this replica has applied of a key, up to date or not. Any
-// goroutine may call it.
+// Inspect fills in the locally applied, possibly stale, state of a key. It is safe to call from any goroutine.
 func (r *Replica) Inspect(key []byte, into *cluster.KeyStatus) {
 	status := r.Status()
 	into.Replica, into.State, into.Role = status.ID, status.State, status.Role
@@ -20,8 +19,7 @@ func (r *Replica) Inspect(key []byte, into *cluster.KeyStatus) {
 	}
 }
 
-// InspectState fills in what this replica's state is, as it is now: a follower can be
-// behind.
+// InspectState fills in a fingerprint of the locally applied state, which may be stale on a follower.
 func (r *Replica) InspectState(into *cluster.StateStatus) {
 	status := r.Status()
 	into.Replica, into.State = status.ID, status.State

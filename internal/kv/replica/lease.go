@@ -9,81 +9,70 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// A lease lets the leader answer reads alone. It rests on a promise that every
-// voter keeps (see promise.go): for promise() after it heard the leader it votes for
-// nobody else. So once a quorum has answered heartbeats, no other leader can exist
-// until promise() after the time that the oldest of the quorum's newest answered
-// heartbeats was SENT, by the leader's own monotonic clock, less what the clocks of two
-// machines may drift apart meanwhile. (Ongaro, "Consensus: Bridging Theory and
-// Practice", 6.4.1.)
+// A lease lets the leader serve reads locally. Every voter refuses to vote for leaseDuration after hearing from its
+// leader (see vote_lease.go). So if a quorum has acknowledged heartbeats sent at or after time t, on the leader's
+// monotonic clock, no other leader can exist before t+leaseDuration, less a margin for clock drift. (Ongaro,
+// "Consensus: Bridging Theory and Practice", 6.4.1.)
 //
-// Two things break the promise and have a rule each:
-//   - A leader that hands over tells a voter to campaign at once. It gives its
-//     lease up before that message leaves and takes none for the rest of its
-//     term: the message may arrive late.
-//   - A voter that restarts has forgotten when it heard the leader. It answers no
-//     vote requests until the longest promise has run out (see voteHold).
+// Two cases need special handling:
+//   - A leadership transfer makes a voter campaign immediately. The leader revokes its
+//     lease before sending that message and takes no new one in its term, because the
+//     message may arrive late.
+//   - A restarted voter does not know when it last heard from the leader. It ignores vote
+//     requests for maxLeaseDuration (see noVotesUntil).
 //
-// The monotonic clock may stand still while the machine sleeps, or is paused from outside.
-// Linux has one that does not, but each reading of it is a system call, and takes longer
-// than the read of a key. The wall clock goes on, or is put right afterwards, and comes
-// with the same reading. So a lease ends as well when the two clocks have moved apart since
-// the owner last looked at both, and nothing counts that was sent before. It costs a moment
-// without a lease when somebody sets the clock. What is not noticed is a wall clock that is
-// put back by just as long as the machine slept, to the hundredth of a second, before it is
-// read again.
+// The monotonic clock may stop while the machine is suspended or paused. Linux has a clock that does not, but reading
+// it takes a system call, which costs more than reading a key. The wall clock keeps running or is corrected afterwards,
+// and comes with the same reading. So the lease also ends when the offset between the two clocks has changed since the
+// owner last checked, and heartbeats sent before then are disregarded. Setting the clock therefore briefly suspends the
+// lease. The one undetected case is a wall clock that is set back by the duration of the suspension, to within 10 ms,
+// before the next reading.
 //
-// A configuration counts from when it is applied. The new voters can elect
-// without the old ones only after they learned from this leader that the change
-// is committed, which is later than any heartbeat that the lease rests on.
+// A configuration takes effect when it is applied. The new voters can hold an election without the old ones only after
+// learning from this leader that the change is committed, which is later than any heartbeat that the lease is based on.
 
 // driftDivisor bounds how much faster a voter's monotonic clock may run than the
 // leader's: a tenth. It is far above what NTP slews (0.05 %).
 const driftDivisor = 10
 
-// unnoticed is for how long a machine may sleep without an end of the lease: the margin
-// for drift covers it. Two readings of two clocks are never quite equal.
+// clockJumpTolerance is the longest suspension that does not end the lease; the drift margin covers it. Some tolerance
+// is needed because the two clocks are never read at exactly the same instant.
 const unnoticed = 10 * time.Millisecond
 
-// never is a time before every start of a monotonic clock, far enough from the
-// end of the range to be reckoned with.
+// distantPast precedes every monotonic time and is far enough from MinInt64 for arithmetic not to overflow.
 const never = math.MinInt64 / 2
 
 // lease is read by any goroutine and written by the owner.
 type lease struct {
 	// until is the monotonic time at which the lease ends; 0 when there is none.
 	until atomic.Int64
-	// ahead is by how many nanoseconds the wall clock was ahead of the monotonic one when
-	// the owner last looked.
+	// wallOffset is wall time minus monotonic time, in nanoseconds, at the owner's last check.
 	ahead atomic.Int64
-	// generation is raised by every revocation, so that a reader can tell that
-	// the lease it checked after reading is the one that it checked before.
+	// generation is incremented on every revocation, so that a reader can verify that it held the same lease before and
+	// after a read.
 	generation atomic.Uint64
 }
 
-// leaseCheck is what a reader saw before it read.
+// leaseCheck identifies the lease under which a read started.
 type leaseCheck struct{ generation uint64 }
 
-// begin tells whether a read may start at now.
+// begin reports whether a read may start at now.
 func (l *lease) begin(now int64) (leaseCheck, bool) {
 	g := l.generation.Load()
 	return leaseCheck{g}, now < l.until.Load()
 }
 
-// held tells whether the lease that c saw still holds, by both clocks. Only then may what
-// was read be given out: the process may have been stopped between the two for longer
-// than the lease.
+// stillValid reports whether the lease identified by c is still valid according to both clocks. A result may be
+// returned only then, because the process may have been stopped for longer than the lease since begin.
 func (l *lease) held(c leaseCheck, monotonic, wall int64) bool {
 	return monotonic < l.until.Load() && !l.slept(monotonic, wall) && l.generation.Load() == c.generation
 }
 
-// wallMillis returns what the wall clock showed at a monotonic time, as far as the owner
-// knows: it looks with each tick.
+// wallMillis converts a monotonic time to wall time, using the offset measured on the last tick.
 func (l *lease) wallMillis(monotonic int64) int64 { return (monotonic + l.ahead.Load()) / 1e6 }
 
-// slept tells whether the monotonic clock may have stood still since the owner last looked:
-// whether the two clocks have moved apart. Either may be ahead, as the wall clock can have been
-// put back meanwhile.
+// clockJumped reports whether the clock offset has changed since the owner's last check, which means that the monotonic
+// clock may have stopped. Both directions count, because the wall clock may also have been set back.
 func (l *lease) slept(monotonic, wall int64) bool {
 	apart := time.Duration(wall - monotonic - l.ahead.Load())
 	return apart.Abs() > unnoticed
@@ -94,8 +83,8 @@ func (l *lease) revoke() {
 	l.generation.Add(1)
 }
 
-// lookAtClocks returns the monotonic time. If the machine slept, the lease is over, and
-// what voters answer to earlier heartbeats grants none.
+// checkClocks returns the monotonic time. If the machine was suspended, it revokes the lease and disregards responses
+// to earlier heartbeats.
 func (r *Replica) lookAtClocks() int64 {
 	monotonic, wall := readBoth(r.clock)
 	if r.lease.slept(monotonic, wall) {
@@ -107,7 +96,7 @@ func (r *Replica) lookAtClocks() int64 {
 	return monotonic
 }
 
-// acknowledge notes that a voter answered the heartbeat sent at sentAt.
+// acknowledge records a voter's response to the heartbeat sent at sentAt.
 func (r *Replica) acknowledge(from uint64, sentAt int64) {
 	now := r.clock.Monotonic()
 	if sentAt > r.acked[from] && sentAt > r.awakeSince && sentAt <= now {
@@ -131,8 +120,8 @@ func (r *Replica) renewLease(now int64) {
 	}
 }
 
-// quorumAck returns the latest time such that a majority of voters have answered
-// a heartbeat sent then or later. The leader's own answer is now.
+// quorumAck returns the latest time t such that a majority of voters have acknowledged a heartbeat sent at or after t.
+// The leader itself counts as now.
 func (r *Replica) quorumAck(voters []cluster.Replica, now int64) int64 {
 	times := make([]int64, 0, 7)
 	for _, v := range voters {

@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// handClock is moved by hand.
+// manualClock is a Clock that only the test advances.
 type handClock struct{ mono, slept int64 }
 
 func (c *handClock) Monotonic() int64        { return c.mono }
@@ -33,12 +33,12 @@ func TestALeaseNeedsAQuorumAndEndsBeforeAVoterMayVote(t *testing.T) {
 	require.False(t, c.holds(r), "nobody has answered")
 
 	sent := c.mono
-	c.advance(200 * time.Millisecond) // the answer took that long
+	c.advance(200 * time.Millisecond) // response latency
 	r.acknowledge(2, sent)
 	require.True(t, c.holds(r), "two of three have answered")
 
-	// A voter may vote for another one promise() after it heard this leader, which
-	// was at sent or later; its clock may run a tenth faster.
+	// A voter may vote leaseDuration after it heard this leader, which was at sent or later. Its clock may run a tenth
+	// faster.
 	fastest := time.Duration(float64(r.timing.promise()) * 0.9)
 	c.mono = sent
 	c.advance(fastest - time.Millisecond)
@@ -96,19 +96,19 @@ func TestAReadThatALeaseChangeOvertookIsNotAnswered(t *testing.T) {
 	require.True(t, ok)
 	require.True(t, r.lease.held(check, c.mono, c.mono))
 
-	// Stopped after the first check: lost the lease, and even got it again.
+	// The reader was paused after the first check, while the lease was lost and regained.
 	r.lease.revoke()
 	r.acknowledge(3, c.mono)
 	require.True(t, c.holds(r))
 	require.False(t, r.lease.held(check, c.mono, c.mono))
 
-	// Stopped for longer than the lease.
+	// The reader was paused for longer than the lease.
 	check, _ = r.lease.begin(c.mono)
 	c.advance(time.Second)
 	require.False(t, r.lease.held(check, c.mono, c.mono))
 }
 
-// TestALeaseEndsWhileTheMachineSleeps, although its monotonic clock stands still.
+// TestLeaseEndsDuringSuspend covers a suspension during which the monotonic clock stops.
 func TestALeaseEndsWhileTheMachineSleeps(t *testing.T) {
 	r, c := leader(abc())
 	sent := c.mono

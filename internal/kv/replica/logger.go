@@ -7,8 +7,7 @@ import (
 	"go.etcd.io/raft/v3"
 )
 
-// raftLogger gives the library's messages to slog. Its chatter about normal
-// elections is for debugging; what matters of it the replica logs itself.
+// raftLogger adapts slog to raft.Logger. It drops routine messages; the replica logs the important events itself.
 type raftLogger struct{ l *slog.Logger }
 
 var _ raft.Logger = raftLogger{}
@@ -26,7 +25,7 @@ func (g raftLogger) Errorf(f string, v ...any) { g.l.Warn("raft", "message", fmt
 func (g raftLogger) Fatal(v ...any)            { g.Panic(v...) }
 func (g raftLogger) Fatalf(f string, v ...any) { g.Panicf(f, v...) }
 
-// Panic ends the process: the library calls it when its own invariants are
-// broken, and going on could lose acknowledged writes.
+// Panic crashes the process. Raft calls it when an invariant is violated, and continuing could lose acknowledged
+// writes.
 func (g raftLogger) Panic(v ...any)            { panic(fmt.Sprint(v...)) }
 func (g raftLogger) Panicf(f string, v ...any) { panic(fmt.Sprintf(f, v...)) }

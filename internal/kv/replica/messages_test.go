@@ -10,10 +10,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// What an entry costs: writes of the log and messages.
+// These tests check the number of log writes and messages per entry.
 
-// recorded returns the commit index that a replica which starts on what is written now
-// would find.
+// durableCommit returns the commit index that the replica would find if it restarted now.
 func (s *stand) recorded() uint64 {
 	other := &stand{t: s.t, fs: s.fs.Crash(1, 0), clock: s.clock}
 	return other.openLog().Replicas[0].HardState.Commit
@@ -43,8 +42,8 @@ func TestACommitIsWrittenWithTheNextEntryOrTheNextTick(t *testing.T) {
 	require.EqualValues(t, 1, batches()-before, "once")
 }
 
-// commitOf returns what the append messages say that a voter got since the last look,
-// and requires that they carry that many entries.
+// commitOf returns the last commit index sent to a voter since the previous take, and requires that the appends carried
+// the given number of entries.
 func (s *stand) commitOf(voter uint64, entries int) (commit uint64) {
 	got := 0
 	for _, m := range s.take(raftpb.MsgApp) {
@@ -83,7 +82,7 @@ func TestFollowersLearnOfACommitFromTheNextEntryOrTheNextTick(t *testing.T) {
 	require.Zero(t, s.commitOf(2, 0), "once")
 }
 
-// TestWhoLeavesIsToldBeforeTheChangeIsApplied: afterwards the leader knows it no more.
+// Once the removal is applied, the leader no longer sends to the removed voter.
 func TestWhoLeavesIsToldBeforeTheChangeIsApplied(t *testing.T) {
 	s := newStand(t)
 	s.lead()
@@ -99,8 +98,7 @@ func TestWhoLeavesIsToldBeforeTheChangeIsApplied(t *testing.T) {
 	require.GreaterOrEqual(t, s.commitOf(3, 1), s.r.config.Index)
 }
 
-// TestEntriesKeepWhatWasProposed: the room that a batch is built in is used again, so
-// the library must have copied it.
+// The batch buffer is reused, so raft must have copied it.
 func TestEntriesKeepWhatWasProposed(t *testing.T) {
 	s := newStand(t)
 	s.lead()
@@ -116,8 +114,8 @@ func TestEntriesKeepWhatWasProposed(t *testing.T) {
 	}
 }
 
-// TestAVoterThatAnswersManyHeartbeatsAtOnceGetsWhatItLacksOnce: it was busy for a while,
-// as at a start, and everybody else would wait while the leader sends it all again.
+// A voter that was busy, for example starting up, responds to many heartbeats at once. Resending its missing entries
+// for each would delay everything else.
 func TestAVoterThatAnswersManyHeartbeatsAtOnceGetsWhatItLacksOnce(t *testing.T) {
 	s := newStand(t)
 	term := s.lead()
@@ -128,7 +126,7 @@ func TestAVoterThatAnswersManyHeartbeatsAtOnceGetsWhatItLacksOnce(t *testing.T) 
 	for i := range 10 {
 		answered := term
 		if i == 0 {
-			answered-- // one of the leader before does not stand for this one's
+			answered-- // a stale response must not suppress the current one
 		}
 		s.r.Step("c", Message{Raft: &raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), From: new(uint64(3)), To: new(uint64(1)), Term: new(answered)}})
 	}
@@ -136,7 +134,7 @@ func TestAVoterThatAnswersManyHeartbeatsAtOnceGetsWhatItLacksOnce(t *testing.T) 
 	require.Len(t, s.take(raftpb.MsgApp), 1)
 }
 
-// TestAStartLetsOthersHaveTheirTurn: the whole log is replayed, but not in one round.
+// TestReplayYieldsBetweenRounds checks that log replay at startup is spread over several rounds.
 func TestAStartLetsOthersHaveTheirTurn(t *testing.T) {
 	s := newStand(t)
 	s.lead()

@@ -12,33 +12,31 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// The library trusts its peers: it ends the process, and with it all partitions of the
-// node, where a message contradicts what it knows. So only what a working replica of this
-// package sends reaches it. Everything else is dropped and counted: the sender has a fault
-// or is of a build that should not be there, and the group can do without it.
+// Raft trusts its peers and panics on inconsistent messages, which would take down every partition on the node.
+// Incoming messages are therefore validated first. One that a correct replica cannot have sent is dropped and counted:
+// its sender is faulty or incompatible, and the group can do without it.
 
 const (
-	// maxTermsAhead is by how much a term may lie above the one that is known here: more
-	// than there can be elections in fifty years. The terms must not run out.
+	// maxTermsAhead bounds how far a message's term may exceed the local one, so that terms cannot overflow. It allows
+	// for more than fifty years of elections.
 	maxTermsAhead = 1 << 32
-	// longestCount bounds for how long a leader says that it counts on its voters.
+	// maxAdvertisedLease bounds the lease duration in a heartbeat.
 	longestCount = time.Minute
-	// complainEvery is how often a replica complains about what it drops.
+	// dropLogInterval is the minimum time between log messages about dropped messages.
 	complainEvery = 30 * time.Second
 )
 
-// oddities are the messages that were dropped.
+// dropStats counts dropped messages.
 type oddities struct {
 	count atomic.Uint64 // written by the owner
-	told  uint64        // of them, when the log was last told
-	mute  int64         // until when, on the monotonic clock, the log is not told again
+	told  uint64        // count at the last log message
+	mute  int64         // monotonic
 }
 
-// Dropped returns how many messages of peers were dropped because no working replica sends
-// them. Any goroutine may call it.
+// Dropped returns the number of invalid messages received from peers. It is safe to call from any goroutine.
 func (r *Replica) Dropped() uint64 { return r.odd.count.Load() }
 
-// object tells whether a message was dropped.
+// dropIfInvalid reports whether m is invalid, and if so counts and logs it.
 func (r *Replica) object(m *Message) bool {
 	why := r.objection(m)
 	if why == nil {
@@ -54,7 +52,7 @@ func (r *Replica) object(m *Message) bool {
 	return true
 }
 
-// objection returns why no working replica can have sent a message, or nil.
+// validateMessage returns an error if a correct replica cannot have sent m.
 func (r *Replica) objection(m *Message) error {
 	g := m.Raft
 	if err := r.wrongSender(g.GetFrom(), g.GetTo()); err != nil {
@@ -62,10 +60,10 @@ func (r *Replica) objection(m *Message) error {
 	}
 	typ := g.GetType()
 	if typ == messageHowFar || typ == messageSoFar {
-		return nil // not for the library
+		return nil // not passed to raft
 	}
-	// What was sent in this replica's own term answers what it sent in it. Only who leads or is about to knows
-	// what that was: a leader that has crashed has forgotten it, and the library overlooks answers to all others.
+	// A response in the current term can be checked against what this replica sent, but only by a leader or candidate.
+	// A restarted leader no longer knows what it sent, and raft ignores responses in other roles.
 	term := g.GetTerm()
 	current := term == r.raftTerm && (r.raftRole == raft.StateLeader || r.raftRole == raft.StateCandidate)
 	switch {
@@ -104,7 +102,7 @@ func (r *Replica) objection(m *Message) error {
 	return nil
 }
 
-// wrongSender returns an error if a message is not from another replica to this one.
+// validateSender returns an error unless a message is from another replica to this one.
 func (r *Replica) wrongSender(from, to uint64) error {
 	if from == raft.None || from == r.id || raft.IsLocalMsgTarget(from) || to != r.id {
 		return fmt.Errorf("message from replica %d to %d was delivered to %d", from, to, r.id)
@@ -112,8 +110,8 @@ func (r *Replica) wrongSender(from, to uint64) error {
 	return nil
 }
 
-// wrongSnapshot returns why no working replica can have sent a snapshot, or nil. Any
-// goroutine may call it.
+// validateSnapshot returns an error if a correct replica cannot have sent the snapshot. It is safe to call from any
+// goroutine.
 func (r *Replica) wrongSnapshot(h *SnapshotHeader) error {
 	err := r.wrongSender(h.From, h.To)
 	if known, _ := r.Leadership(); err == nil && (h.Index == 0 || h.Term == 0 || h.Term > h.RaftTerm || h.RaftTerm > known.Term+maxTermsAhead) {
@@ -128,8 +126,8 @@ func (r *Replica) wrongSnapshot(h *SnapshotHeader) error {
 	return nil
 }
 
-// wrongEntries returns an error if the entries of an append do not follow each other, or
-// cannot be in the log of a leader of its term.
+// validateEntries returns an error if the entries of an append are not consecutive, or cannot be in the log of a leader
+// of that term.
 func wrongEntries(m *raftpb.Message) error {
 	index, term := m.GetIndex(), m.GetLogTerm()
 	if index == 0 || term == 0 || term > m.GetTerm() || len(m.Context) > 0 {
@@ -153,8 +151,8 @@ func wrongEntries(m *raftpb.Message) error {
 	return nil
 }
 
-// questions reads how many questions to the quorum a heartbeat stands for: the library
-// counts them in each term, and leaves the context out when none is open.
+// decodeReadSeq decodes the ReadIndex sequence number in a heartbeat context. Raft numbers the requests in each term
+// and omits the context when none is pending.
 func questions(context []byte) (uint64, error) {
 	switch len(context) {
 	case 0:

@@ -65,7 +65,8 @@ func TestOddMessagesAreDroppedAndCounted(t *testing.T) {
 	}
 }
 
-// TestAnswersToALeaderThatHasCrashedAreNotOdd: it sends entries before they are on its disk, and starts again in the same term.
+// A leader sends entries before they are synced and restarts in the same term, so it can get valid responses for
+// entries that it no longer has.
 func TestAnswersToALeaderThatHasCrashedAreNotOdd(t *testing.T) {
 	s := newStand(t)
 	term := s.lead()
@@ -87,7 +88,7 @@ func TestAnswersToALeaderThatHasCrashedAreNotOdd(t *testing.T) {
 	require.LessOrEqual(t, s.r.rn.BasicStatus().GetCommit(), last)
 }
 
-// TestACommitOfWhatAnAppendHasJustCutWaits: the stored log still has the entries.
+// The stored log still has the entries that the append has just truncated.
 func TestACommitOfWhatAnAppendHasJustCutWaits(t *testing.T) {
 	s := newStand(t)
 	open := entriesOf(5, initialIndex, initialTerm, nil, nil, nil)
@@ -129,8 +130,8 @@ func TestSnapshotsOfImpossibleConfigurationsAreRefused(t *testing.T) {
 	}
 }
 
-// TestNoMessageEndsTheProcess gives replicas messages at random, made of numbers that mean
-// something to them. A copy may be refused: its leader tells it nonsense.
+// TestRandomMessagesDoNotPanic sends random messages with values close to the replica's state. The replica may be
+// quarantined, since its leader is inconsistent.
 func TestNoMessageEndsTheProcess(t *testing.T) {
 	const seed = 1
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -176,13 +177,13 @@ func randomMessage(random *rand.Rand, r *Replica) Message {
 		Type: raftpb.MessageType(random.IntN(24)).Enum(), To: new(uint64(1)), From: new(2 + uint64(random.IntN(2))), Term: new(term), LogTerm: number(term),
 		Index: number(last), Commit: number(last), RejectHint: number(last), Reject: new(random.IntN(4) == 0),
 	}
-	switch random.IntN(20) { // most are of this term: others end it
+	switch random.IntN(20) { // mostly the current term, since others would end it
 	case 0:
 		m.Term = number(term)
 	case 1:
 		m.From = number(1)
 	}
-	if random.IntN(3) > 0 { // what followers and leaders say most
+	if random.IntN(3) > 0 { // favor the common message types
 		m.Type = []raftpb.MessageType{raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgAppResp, raftpb.MsgHeartbeatResp, raftpb.MsgVoteResp, raftpb.MsgPreVoteResp}[random.IntN(6)].Enum()
 	}
 	if random.IntN(3) == 0 {

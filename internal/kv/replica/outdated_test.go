@@ -14,16 +14,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// laterEntries are payloads that a later build might write: a command that there is not
-// yet, and another form of a batch.
+// unsupportedEntries returns payloads that a newer version might write: an unknown command and an unknown batch format.
 func laterEntries() map[string][]byte {
 	form := batch(2, 9, 1000, "SET", "k", "later")
 	command.SetFormat(form, formats.Latest+1)
 	return map[string][]byte{"a new command": batch(2, 9, 1000, "FROBNICATE", "k", "later"), "a new format": form}
 }
 
-// TestAnEntryOfALaterBuildDamagesNothing: the copy stays at the entry before, is not
-// refused, which would have it replaced, and goes on keeping the log and voting.
+// TestUnsupportedEntryStallsReplica checks that the replica stops before the entry, is not quarantined, and keeps
+// appending and voting.
 func TestAnEntryOfALaterBuildDamagesNothing(t *testing.T) {
 	for name, later := range laterEntries() {
 		t.Run(name, func(t *testing.T) {
@@ -68,8 +67,8 @@ func TestAnEntryOfALaterBuildDamagesNothing(t *testing.T) {
 	}
 }
 
-// TestALeaderThatIsTooOldForItsLogGivesWay: its term has what a leader of a later build
-// left, and another voter can execute it.
+// TestLeaderStepsDownOnUnsupportedEntry covers an entry left by a newer leader, which another voter may be able to
+// apply.
 func TestALeaderThatIsTooOldForItsLogGivesWay(t *testing.T) {
 	s := newStand(t)
 	uncommitted := entriesOf(5, initialIndex, initialTerm, laterEntries()["a new command"])
@@ -98,13 +97,13 @@ func TestALeaderThatIsTooOldForItsLogGivesWay(t *testing.T) {
 	s.r.Tick()
 	s.round()
 	require.Contains(t, s.finished, waiting)
-	s.ticks(s.r.timing.ElectionTicks) // what was promised to voter 2 has run out
+	s.ticks(s.r.timing.ElectionTicks) // let voter 2's lease expire
 	s.step(3, vote(term+5))
 	s.sync()
 	require.False(t, s.take(raftpb.MsgVoteResp)[0].GetReject())
 }
 
-// TestASnapshotTakesACopyPastAnEntryOfALaterBuild, and it takes part again.
+// TestSnapshotSkipsUnsupportedEntry checks that the replica resumes applying after the snapshot.
 func TestASnapshotTakesACopyPastAnEntryOfALaterBuild(t *testing.T) {
 	s := newStand(t)
 	s.step(2, entriesOf(5, initialIndex, initialTerm, laterEntries()["a new command"]))

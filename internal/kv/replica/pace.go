@@ -2,7 +2,7 @@ package replica
 
 import "io"
 
-// pacedWriter calls rest after each write.
+// pacedWriter calls pause after each write.
 type pacedWriter struct {
 	w    io.Writer
 	rest func()
@@ -15,7 +15,7 @@ func (p pacedWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// pacedReader calls rest after each read.
+// pacedReader calls pause after each read.
 type pacedReader struct {
 	r    io.Reader
 	rest func()

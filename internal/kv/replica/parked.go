@@ -8,25 +8,24 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// parked are the calls that wait for a transaction over several partitions, which has locked some of
-// their keys (see command/together.go). No entry that concerns a locked key comes into the log, but
-// those of that transaction; this is where it is decided. So:
+// lockQueue holds requests that wait for keys locked by a cross-partition transaction. It ensures that only the lock
+// holder gets entries for a locked key into the log:
 //
-//   - A write waits here if one of its keys is locked, and if a call before it waits for the same key.
-//     The order of writes of a key stays, and nobody is overtaken for ever.
-//   - A pipelined write waits if an earlier write from the same source does, so a connection's writes stay in order.
-//   - Behind an entry that may lock keys comes no other before that is applied: only then is it known.
-//   - With each step of such a transaction all of them try again.
+//   - A write is parked if one of its keys is locked or wanted by an earlier parked write.
+//     This keeps the writes to a key in order and prevents starvation.
+//   - A pipelined write is parked if an earlier write from its source is, so a connection's writes stay in order.
+//   - Nothing is proposed after an entry that may lock keys until it is applied and its locks are known.
+//   - All parked requests are retried after every transaction step.
 //
-// Without locks it costs a look at how many there are, for each batch.
+// Without locks, the cost is one check of the lock count per batch.
 type parked struct {
 	writes  []*Request
 	reads   []*Request
-	keys    map[string]struct{} // of the writes
-	sources map[source]struct{} // of the writes
-	all     bool                // one of them is about all keys
-	locks   bool                // an entry may lock keys, and is not applied yet
-	missed  bool                // a call that waits for elements could not take them because of a lock
+	keys    map[string]struct{} // keys of the parked writes
+	sources map[source]struct{} // sources of the parked writes
+	all     bool                // a parked write may touch any key
+	locks   bool                // an entry that may lock keys is not applied yet
+	missed  bool                // a blocked command was passed over because of a lock
 }
 
 // source is where a write came from: a client of this node, or any client of a peer.
@@ -37,7 +36,8 @@ type source struct {
 
 func sourceOf(c *Request) source { return source{c.Call.Client, c.Peer} }
 
-// isSettling tells whether the next batch has to wait until it is known what is locked.
+// hasLockInFlight reports whether an entry that may lock keys is still unapplied, in which case the next batch must
+// wait.
 func (r *Replica) isSettling() bool {
 	p := &r.parked
 	if p.locks && r.proposals.unsynced == 0 && r.applied == r.log.LastIndex() {
@@ -46,7 +46,7 @@ func (r *Replica) isSettling() bool {
 	return p.locks
 }
 
-// hasLocks tells whether a transaction has locked keys here.
+// hasLocks reports whether any transaction holds locks in this partition.
 func (r *Replica) hasLocks() bool {
 	st := r.store.Load()
 	st.RLock()
@@ -56,7 +56,7 @@ func (r *Replica) hasLocks() bool {
 
 func isLock(c *Request) bool { return c.Call.Spec.Step == command.StepLock }
 
-// admit returns the calls of a batch that can go into the log, in its memory. The others wait here.
+// parkConflicting parks the writes that conflict with a lock and returns the rest, reusing batch.
 func (r *Replica) admit(batch []*Request) []*Request {
 	st := r.store.Load()
 	st.RLock()
@@ -66,7 +66,7 @@ func (r *Replica) admit(batch []*Request) []*Request {
 	}
 	passed := batch[:0]
 	var coming map[string]struct{} // keys that this batch locks
-	everything := false            // it locks all there are
+	everything := false            // this batch locks all keys
 	for _, c := range batch {
 		switch locked := everything || r.meetsLock(st, c, coming); {
 		case !locked:
@@ -110,19 +110,19 @@ func withKeys(keys map[string]struct{}, c *Request) map[string]struct{} {
 	return keys
 }
 
-// isWide reports whether a write may concern any key of the partition, so that every lock is in its way.
+// touchesAnyKey reports whether a write may access any key of the partition, and so conflicts with every lock.
 func isWide(c *command.Call) bool {
 	return command.LocksEverything(c.Spec, c.Args) || c.Spec.UsesUndeclaredKeys(c.Args)
 }
 
-// meetsLock tells whether a write has to wait. coming are keys that will be locked before it. It needs the
-// store's lock for reading.
+// conflictsWithLock reports whether a write must wait. pendingLocks are the keys locked earlier in the same batch. The
+// caller must hold the store's read lock.
 func (r *Replica) meetsLock(st *store.Store, c *Request, coming map[string]struct{}) bool {
 	p, call := &r.parked, c.Call
 	var own []byte
 	switch call.Spec.Step {
 	case command.StepFinish, command.StepSettle, command.StepCommit:
-		return false // it has the locks, or needs none
+		return false // it holds the locks or needs none
 	case command.StepLock, command.StepDecide:
 		own = call.Args[1]
 	case command.NoStep:
@@ -140,7 +140,7 @@ func (r *Replica) meetsLock(st *store.Store, c *Request, coming map[string]struc
 	})
 }
 
-// isBarred tells whether a call that waits for elements could not take them now.
+// waiterConflicts reports whether a lock prevents a blocked command from running now.
 func (r *Replica) isBarred(c *Request) bool {
 	st := r.store.Load()
 	st.RLock()
@@ -152,8 +152,8 @@ func (r *Replica) isBarred(c *Request) bool {
 	return true
 }
 
-// unpark has all try again that wait here, after a step of a transaction. Unlocked are the keys that are
-// free now: what they hold may be what somebody waits for.
+// unpark retries all parked requests after a transaction step, and wakes the commands that are blocked on the unlocked
+// keys.
 func (r *Replica) unpark(unlocked [][]byte) {
 	r.returnParked()
 	if len(r.waiters.all) > 0 {
@@ -168,7 +168,7 @@ func (r *Replica) unpark(unlocked [][]byte) {
 	r.host.Wake(r)
 }
 
-// returnParked puts them back into the queue, before all that came later.
+// requeueParked moves the parked requests to the front of the queue.
 func (r *Replica) returnParked() {
 	p := &r.parked
 	if len(p.writes) > 0 {
@@ -187,9 +187,9 @@ func (r *Replica) returnParkedReads() {
 	}
 }
 
-// endInHold lets the transactions end that are under way when writes are held, and none begin: so the
-// state that is frozen has no lock, and each of them as a whole or not at all. For a split there is nothing to end
-// without a lock, and it is over soon: all wait.
+// drainTxnsDuringPause lets in-flight transactions finish during a write pause and rejects new ones, so that the frozen
+// state has no locks and contains each transaction entirely or not at all. A pause for a split is short, so once no
+// locks are held all requests simply wait.
 func (r *Replica) endInHold() {
 	frozen := r.held.isOver()
 	if r.held.split != nil && (frozen || r.canSplit()) {
@@ -201,7 +201,7 @@ func (r *Replica) endInHold() {
 		switch c.Call.Spec.Step {
 		case command.StepFinish, command.StepSettle:
 			if frozen {
-				return false // it had no lock
+				return false // it held no lock
 			}
 			ends = append(ends, c)
 		case command.StepLock, command.StepDecide, command.StepCommit:

@@ -7,17 +7,15 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// campaignTransfer is how the library marks a vote request that the old leader
-// itself has asked for. Such a one breaks no promise.
+// campaignTransfer is the context with which raft marks a vote request made for a leadership transfer. Granting it
+// cannot violate a lease.
 const campaignTransfer = "CampaignTransfer"
 
-// free tells whether the replica may answer a request to vote for a leader without
-// breaking its promise to another one.
+// mayVote reports whether the replica can handle a vote request without violating its leader's lease.
 //
-// The library has such a promise as well, of a whole election timeout: so long that a
-// slow leader is not replaced without need. One whose process died is to be replaced
-// sooner, and who asks before the timeout knows that a connection broke. So the shorter
-// promise counts, and the library is told to let the request pass.
+// Raft makes a similar check, but for a full election timeout, so that a slow leader is not replaced needlessly. A
+// crashed leader should be replaced sooner, and a candidate campaigns early only after a broken connection. So mayVote
+// enforces the shorter lease and marks m to bypass raft's check.
 func (r *Replica) free(m *raftpb.Message) bool {
 	if string(m.GetContext()) == campaignTransfer {
 		return true
@@ -29,14 +27,14 @@ func (r *Replica) free(m *raftpb.Message) bool {
 	return true
 }
 
-// promisedTicks is for how many ticks the leader of a term, who was heard just now, counts
-// on this voter. One that has not said so, because it has just been elected or is of an
-// earlier build, may do so for an election timeout.
+// grantedLeaseTicks returns for how many ticks the leader of term, which was just heard from, relies on this voter not
+// voting. If the leader has not advertised a duration, because it is new or runs an older version, this is an election
+// timeout.
 func (r *Replica) promisedTicks(term uint64) uint64 {
 	if r.counted == 0 || r.heardTerm != term {
 		return uint64(r.timing.ElectionTicks)
 	}
-	// The first tick may have come right after the leader was heard.
+	// Add one because the first tick may follow the message immediately.
 	tick := r.timing.Tick
 	return uint64((time.Duration(r.counted)+tick-1)/tick) + 1
 }

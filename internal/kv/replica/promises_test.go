@@ -18,7 +18,7 @@ func vote(term uint64) *raftpb.Message {
 	return &raftpb.Message{Type: raftpb.MsgVote.Enum(), Term: new(term), Index: new(uint64(100)), LogTerm: new(term - 1)}
 }
 
-// entriesOf is a MsgApp of a leader of that term whose entries follow the given one.
+// appendMsg returns a MsgApp from the leader of term whose entries follow the entry at index with term prevTerm.
 func entriesOf(term, index, before uint64, payloads ...[]byte) *raftpb.Message {
 	m := &raftpb.Message{Type: raftpb.MsgApp.Enum(), Term: new(term), Index: new(index), LogTerm: new(before), Commit: new(index + uint64(len(payloads)))}
 	for i, p := range payloads {
@@ -27,7 +27,7 @@ func entriesOf(term, index, before uint64, payloads ...[]byte) *raftpb.Message {
 	return m
 }
 
-// batch is the payload of an entry that a replica proposed.
+// batch returns the payload of an entry with one command.
 func batch(proposer, seq uint64, now int64, args ...string) []byte {
 	raw := make([][]byte, len(args))
 	for i, a := range args {
@@ -43,7 +43,7 @@ func TestAVoteLeavesWhenItIsOnStableStorage(t *testing.T) {
 	s.sync()
 	require.Len(t, s.take(raftpb.MsgVoteResp), 1)
 
-	// Whatever comes now, it has voted in this term.
+	// The vote must survive a crash.
 	s.crash()
 	s.clock.advance(time.Minute)
 	s.step(3, vote(5))
@@ -80,7 +80,7 @@ func TestAProposedWriteThatRunsOutOfTimeHasAnUnknownOutcome(t *testing.T) {
 	s := newStand(t)
 	s.lead()
 	proposed := s.submit("SET", "k", "v")
-	queued := s.submit("SET", "k", "w") // while the first is on its way into the log
+	queued := s.submit("SET", "k", "w") // queued while the first is unsynced
 	s.clock.advance(2 * time.Second)
 	s.r.Tick()
 	s.round()
@@ -102,8 +102,7 @@ func TestAWriteIsGivenBackWhenALaterTermShowsThatItIsLost(t *testing.T) {
 	s.requireOutcome(NotExecuted, c)
 }
 
-// TestAWriteIsNotGivenBackByAnEntryOfItsOwnTerm: the entry that a leader begins its
-// term with is applied while writes of that term wait.
+// A leader's first entry is applied while writes of the same term are pending.
 func TestAWriteIsNotGivenBackByAnEntryOfItsOwnTerm(t *testing.T) {
 	s := newStand(t)
 	term := s.lead()
@@ -113,21 +112,19 @@ func TestAWriteIsNotGivenBackByAnEntryOfItsOwnTerm(t *testing.T) {
 	s.requireOpen(c)
 }
 
-// TestAnEntryOfAnEarlierLifeIsNoAnswer: a replica that restarts counts its batches
-// from one again, and an entry of its earlier life may still be applied.
+// Batch sequence numbers restart with the process, and an entry from before the restart may still be applied.
 func TestAnEntryOfAnEarlierLifeIsNoAnswer(t *testing.T) {
 	s := newStand(t)
 	s.step(2, entriesOf(5, initialIndex, initialTerm))
 	earlier := batch(1, 1, 1000, "SET", "old", "reply")
 	s.lead()
-	c := s.submit("APPEND", "k", "v") // the first batch of this life as well
+	c := s.submit("APPEND", "k", "v") // also sequence number 1
 	s.sync()
 	s.r.apply([]*raftpb.Entry{{Term: new(s.r.raftTerm - 1), Index: new(s.r.applied + 1), Type: raftpb.EntryNormal.Enum(), Data: earlier}})
 	s.requireOpen(c)
 }
 
-// TestAllCopiesExecuteAtTheTimeOfTheBatch: what a command does must not depend on
-// whose clock it is looked at with.
+// The result of a command must not depend on the replica's clock.
 func TestAllCopiesExecuteAtTheTimeOfTheBatch(t *testing.T) {
 	var hashes []uint64
 	for _, ahead := range []time.Duration{0, 48 * time.Hour} {
@@ -143,8 +140,7 @@ func TestAllCopiesExecuteAtTheTimeOfTheBatch(t *testing.T) {
 	require.Equal(t, hashes[0], hashes[1])
 }
 
-// TestAllCopiesPopTheSameMembers: random numbers come from the batch, and not from what a copy has
-// done before.
+// Random numbers must come from the batch, not from the replica's history.
 func TestAllCopiesPopTheSameMembers(t *testing.T) {
 	old, fresh := newStand(t), newStand(t)
 	add := strings.Fields("SADD s a b c d e f g h i j k l m n o p q r s t")
@@ -160,14 +156,13 @@ func TestAllCopiesPopTheSameMembers(t *testing.T) {
 	require.Equal(t, old.r.store.Load().Hash(), fresh.r.store.Load().Hash())
 }
 
-// TestWhatHadExpiredStaysAwayUnderASlowClock: the clock of a new leader may be behind
-// the one that a batch was executed by.
+// A new leader's clock may be behind the timestamp of an applied batch.
 func TestWhatHadExpiredStaysAwayUnderASlowClock(t *testing.T) {
 	s := newStand(t)
 	later := s.clock.WallMillis() + 60_000
 	s.step(2, entriesOf(5, initialIndex, initialTerm, batch(2, 1, later, "SET", "k", "v", "PX", "1000"), batch(2, 2, later+5000, "SET", "other", "v")))
 	s.sync()
-	s.clock.advance(time.Minute) // the voters' promise
+	s.clock.advance(time.Minute) // let the lease expire
 	s.lead()
 	s.clock.moveTo(time.Hour)
 	c := s.submit("GET", "k")
@@ -176,8 +171,7 @@ func TestWhatHadExpiredStaysAwayUnderASlowClock(t *testing.T) {
 	require.Equal(t, "$-1\r\n", string(c.Call.Out.Buf))
 }
 
-// TestWhatHadExpiredStaysAwayOverASnapshot: a copy that starts from one has not applied
-// the batches whose time says that a key had expired.
+// A replica that starts from a snapshot has not applied the batches whose timestamps made a key expire.
 func TestWhatHadExpiredStaysAwayOverASnapshot(t *testing.T) {
 	from := newStand(t)
 	later := from.clock.WallMillis() + 60_000
@@ -197,8 +191,8 @@ func TestWhatHadExpiredStaysAwayOverASnapshot(t *testing.T) {
 	}
 }
 
-// TestTheTimesOfBatchesNeverGoBack: a new leader does not know the time of a batch that
-// is in its log and not applied yet, and a clock may jump while one is under way.
+// A new leader does not know the timestamps of unapplied batches in its log, and the clock may jump while a batch is in
+// flight.
 func TestTheTimesOfBatchesNeverGoBack(t *testing.T) {
 	s := newStand(t)
 	later := s.clock.WallMillis() + 60_000
@@ -262,8 +256,7 @@ func TestALeaderThatHandsOverTakesNoLeaseInThatTerm(t *testing.T) {
 	require.False(t, s.clock.holds(s.r), "the message may arrive at any time")
 }
 
-// TestAVoterThatRestartedKeepsThePromiseThatItHasForgotten: it may have heard a leader
-// just before, which holds a lease.
+// The voter may have granted a lease just before the restart.
 func TestAVoterThatRestartedKeepsThePromiseThatItHasForgotten(t *testing.T) {
 	s := newStand(t)
 	s.step(2, entriesOf(5, initialIndex, initialTerm, batch(2, 1, 1000, "SET", "k", "v")))
@@ -278,8 +271,7 @@ func TestAVoterThatRestartedKeepsThePromiseThatItHasForgotten(t *testing.T) {
 	require.Len(t, s.take(raftpb.MsgVoteResp), 1)
 }
 
-// TestNothingIsAppliedTwiceAfterASnapshot: entries behind a snapshot may still be in
-// the log when a replica starts from it.
+// The log may still have entries that the snapshot covers when the replica restarts from it.
 func TestNothingIsAppliedTwiceAfterASnapshot(t *testing.T) {
 	s := newStand(t)
 	s.r.SetSettings(cluster.Settings{CompactionOperations: 5, CompactionBytes: 1 << 20})
@@ -306,9 +298,8 @@ func TestNothingIsAppliedTwiceAfterASnapshot(t *testing.T) {
 	}
 }
 
-// TestAWriteThatASnapshotMayHoldHasAnUnknownOutcome: a leader that was cut off while the
-// others had its last entry already gets what they made of it as a snapshot. Whoever is
-// told that the write was not executed sends it again.
+// An isolated leader whose last entry reached the other voters later receives the result as a snapshot. Reporting
+// NotExecuted would make the caller execute the write again.
 func TestAWriteThatASnapshotMayHoldHasAnUnknownOutcome(t *testing.T) {
 	s := newStand(t)
 	term := s.lead()
@@ -333,7 +324,7 @@ func TestAWriteThatASnapshotMayHoldHasAnUnknownOutcome(t *testing.T) {
 	s.requireOutcome(Unknown, c)
 }
 
-// receive hands the replica a snapshot of what another one has, from voter 2.
+// receive installs a snapshot of another replica's state, as if sent by voter 2.
 func (s *stand) receive(from *stand) {
 	s.t.Helper()
 	h := SnapshotHeader{From: 2, To: 1, RaftTerm: 5, Term: 5, Index: from.r.applied, Meta: from.r.snapshotMeta()}
@@ -345,9 +336,8 @@ func (s *stand) receive(from *stand) {
 	require.Equal(s.t, from.r.applied, s.r.log.Snapshot().Index)
 }
 
-// TestASnapshotThatComesAgainLeavesTheFirstAlone: the leader may send one again to a
-// copy that has it since before it restarted. It is not taken, and its file goes: not
-// the file that the log starts with.
+// The leader may resend a snapshot that the replica installed before a restart. The duplicate's file must be deleted,
+// not the one that the log references.
 func TestASnapshotThatComesAgainLeavesTheFirstAlone(t *testing.T) {
 	from := newStand(t)
 	from.step(2, entriesOf(5, initialIndex, initialTerm, batch(2, 1, 1000, "SET", "k", "v")))
@@ -363,8 +353,7 @@ func TestASnapshotThatComesAgainLeavesTheFirstAlone(t *testing.T) {
 	}
 }
 
-// TestACompactionThatASnapshotOvertookDoesNotComeBackToIt: the log has no entries
-// between its own snapshot and the one that came from the leader meanwhile.
+// The log has no entries between the local snapshot and the newer one received meanwhile.
 func TestACompactionThatASnapshotOvertookDoesNotComeBackToIt(t *testing.T) {
 	first := entriesOf(5, initialIndex, initialTerm, batch(2, 1, 1000, "SET", "k", "old"))
 	from := newStand(t)
@@ -388,7 +377,7 @@ func TestACompactionThatASnapshotOvertookDoesNotComeBackToIt(t *testing.T) {
 	require.Equal(t, "$3\r\nnew\r\n", s.read(1001, "GET", "k"))
 }
 
-// TestWhatIsBeingCompactedIsNotCompactedAgain: the host asks until the old log is gone.
+// The host keeps requesting compaction until the old log segments are deleted.
 func TestWhatIsBeingCompactedIsNotCompactedAgain(t *testing.T) {
 	s := newStand(t)
 	s.step(2, entriesOf(5, initialIndex, initialTerm, batch(2, 1, 1000, "INCR", "n")))
@@ -445,9 +434,8 @@ func TestALargeStateIsNotWrittenForAFewChanges(t *testing.T) {
 	require.NotEmpty(t, s.r.log.Snapshot().File)
 }
 
-// TestAReplicaThatWasRemovedTakesPartUntilItIsDeleted: whoever removed it may have crashed
-// before it knew for good that the change is committed. Its next leader is elected by the
-// voters before, and needs them until it knows again.
+// The leader that removed the replica may crash before the commit is durable. The next election then uses the old
+// configuration and needs the removed voter.
 func TestAReplicaThatWasRemovedTakesPartUntilItIsDeleted(t *testing.T) {
 	s := newStandOf(t, abc().Voters[:2])
 	change, err := confChange(&s.r.config, &cluster.ChangeConfig{ExpectedIndex: s.r.config.Index, Remove: []uint64{1}})

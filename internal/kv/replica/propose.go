@@ -10,41 +10,41 @@ import (
 )
 
 const (
-	// maxBatchBytes ends a batch; one larger command still makes one of its own.
+	// maxBatchBytes is the size at which a batch is closed. A single command may exceed it.
 	maxBatchBytes = 1 << 20
-	// maxUnsynced is how many own entries may wait for the local log at a time.
-	// The next batch forms while the last one syncs.
+	// maxUnsynced is how many of the leader's entries may await a local sync at a time. The next batch accumulates
+	// during the sync.
 	maxUnsynced = 1
 )
 
-// queue holds calls between the goroutines that submit them and the owner.
+// queue passes requests from the submitting goroutines to the owner.
 type queue struct {
 	sync.Mutex
-	closed bool // nobody takes anything out any more
+	closed bool // the owner has stopped
 	writes []*Request
 	reads  []*Request
 }
 
-// proposals are the writes that are in the log or on the way there.
+// proposals tracks the writes that have been proposed and not yet applied.
 type proposals struct {
 	pending  map[uint64]*proposal // by sequence number
 	sequence uint64
 	unsynced int
-	buffer   []*Request // of the batch being made
-	names    []byte     // of its forwarded writes
-	// applied is the last own batch of this term that was applied, and takesAway the last one that may
-	// take away what calls are shortened by; see shortened.
+	buffer   []*Request // reused for building a batch
+	names    []byte     // encoded IDs of the batch's forwarded writes
+	// applied is the sequence number of the last own batch applied in this term. invalidatedBy is that of the last
+	// batch that may remove state which shortened commands refer to; see shortened.
 	applied, takesAway uint64
 }
 
-// proposal is one entry that this replica has put into the log.
+// proposal is an entry proposed by this replica.
 type proposal struct {
 	term  uint64
 	calls []*Request // nil where the caller has stopped waiting
 }
 
-// Submit queues a call. The host gets it back through Finish. It returns false, and
-// does nothing, if the replica is closed: it was removed from here, or the node stops.
+// Submit queues a request, whose outcome is reported through Host.Finish. It returns false and does nothing if the
+// replica is closed because it was removed or the node is stopping.
 func (r *Replica) Submit(c *Request) bool {
 	r.queue.Lock()
 	if r.queue.closed {
@@ -79,11 +79,10 @@ func (q *queue) take(into []*Request) []*Request {
 	return into
 }
 
-// proposeQueued puts what has queued up into one entry.
+// proposeQueued proposes the queued writes as one entry.
 //
-// Writes that a client sent one after the other must not overtake each other, also
-// not when they are tried again elsewhere. So while the outcome of earlier writes
-// is open here, later ones are not given back but wait.
+// A client's writes must stay in order even if they are retried elsewhere. So while earlier proposals are unresolved,
+// later writes wait instead of being rejected.
 func (r *Replica) proposeQueued() {
 	p := &r.proposals
 	if !r.leading {
@@ -98,8 +97,8 @@ func (r *Replica) proposeQueued() {
 		return
 	}
 	if r.appliedTerm != r.raftTerm {
-		// What an earlier term began may be given back yet (see settleBefore), and may be of
-		// a time that this clock does not show yet (see stamp).
+		// Proposals of earlier terms may still fail (see failSupersededProposals), and entries of those terms may have
+		// timestamps ahead of the local clock (see nextBatchTime).
 		return
 	}
 	if r.isHeld() {
@@ -110,7 +109,7 @@ func (r *Replica) proposeQueued() {
 		r.endWaits(r.clock.Monotonic())
 	}
 	if r.proposeExpiry() && r.alone != nil {
-		return // it has one entry in flight at a time
+		return // the fast path allows one entry in flight
 	}
 	p.buffer = r.queue.take(p.buffer)
 	if len(p.buffer) == 0 && len(r.waiters.due) == 0 {
@@ -124,18 +123,18 @@ func (r *Replica) proposeQueued() {
 	r.releaseUnproposed()
 }
 
-// enter makes calls the next entry.
+// proposeOrReturn proposes calls as the next entry. If that fails, it rejects or requeues them.
 func (r *Replica) enter(calls []*Request) {
 	p := &r.proposals
 	if err := r.propose(calls); err != nil {
-		// Dropped: no leader any more, a hand-over under way, or too much
-		// uncommitted. None of it reached the log.
+		// The proposal was dropped without reaching the log: leadership was lost or is being transferred, or too much
+		// is uncommitted.
 		calls = r.waiters.keep(calls)
 		r.parked.locks = false
 		r.returnParked()
 		if len(p.pending) == 0 {
 			r.finishAll(calls, NotExecuted)
-			r.refuseQueuedWrites() // they came behind it
+			r.refuseQueuedWrites() // they must not overtake calls
 		} else {
 			r.queue.putBack(calls)
 		}
@@ -145,23 +144,23 @@ func (r *Replica) enter(calls []*Request) {
 	p.pending[p.sequence] = &proposal{term: r.raftTerm, calls: calls}
 }
 
-// close makes Submit take nothing any more.
+// close makes Submit reject further requests.
 func (q *queue) close() {
 	q.Lock()
 	defer q.Unlock()
 	q.closed = true
 }
 
-// payloads lends buffers to build entries in: what is proposed is copied.
+// payloads pools the buffers in which entries are built; replicate copies them.
 var payloads = sync.Pool{New: func() any { return new([]byte) }}
 
-// propose offers commands to the group as the next batch.
+// propose encodes calls as the next batch and replicates it.
 func (r *Replica) propose(calls []*Request) error {
 	names, err := r.namesOf(calls)
 	if err != nil {
 		return err
 	}
-	// Before the clock is read: a read that does not see this began earlier than the batch's time.
+	// Set this before reading the clock, so that a read that does not see it started before the batch's time.
 	r.reads.inFlightSince.CompareAndSwap(0, max(r.newest.Load(), 1))
 	buf := payloads.Get().(*[]byte)
 	payload := command.AppendBatchHeader((*buf)[:0], r.id, r.proposals.sequence+1, r.stamp())
@@ -182,8 +181,8 @@ func (r *Replica) propose(calls []*Request) error {
 	return err
 }
 
-// shortened returns a call as the log has it, without what the state has already. While something is on its
-// way there that may take such things away, nothing is left out.
+// shortened returns the arguments to log for c, omitting data that the state already has. Nothing is omitted while an
+// in-flight batch may remove that data.
 func (r *Replica) shortened(c *Request) [][]byte {
 	args := c.logged()
 	if c.Call.Spec.Shorten == nil {
@@ -200,8 +199,7 @@ func (r *Replica) shortened(c *Request) [][]byte {
 	return args
 }
 
-// replicate makes a payload the next entry of the group's log: every write passes here. It
-// keeps no part of it.
+// replicate appends payload to the group's log; every write goes through it. It does not retain payload.
 func (r *Replica) replicate(payload []byte) error {
 	if r.alone == nil && r.mayBeAlone() {
 		r.alone = newAlone(r)
@@ -219,14 +217,14 @@ func (q *queue) putBack(calls []*Request) {
 	q.Unlock()
 }
 
-// refuseQueued gives back what this replica cannot propose or read now.
+// rejectQueued finishes all queued requests with NotExecuted.
 func (r *Replica) refuseQueued() {
 	r.refuseQueuedWrites()
 	r.refuseQueuedReads()
 }
 
-// refuseQueuedWrites gives back all queued writes. The host lets none follow one that
-// it got back, but may have queued some before it did.
+// rejectQueuedWrites finishes all queued writes with NotExecuted. It loops because the host, which submits no
+// successors of a rejected write, may have queued some before it saw the rejection.
 func (r *Replica) refuseQueuedWrites() {
 	for {
 		r.queue.Lock()
@@ -248,13 +246,12 @@ func (r *Replica) refuseQueuedReads() {
 	r.finishAll(reads, NotExecuted)
 }
 
-// Unsettled tells whether this replica has proposed writes as a leader, is none any more,
-// and does not know yet what became of them.
+// HasUnresolvedProposals reports whether the replica has lost leadership and does not yet know the outcome of all
+// writes that it proposed.
 func (r *Replica) Unsettled() bool { return !r.leading && len(r.proposals.pending) > 0 }
 
-// stopLeading gives back what only a leader can finish. Proposals stay: they may
-// be committed yet, and applying tells (see settleBefore). Queued writes follow
-// when those are settled.
+// stopLeading returns the requests that only a leader can finish. Proposals stay pending because they may still commit
+// (see failSupersededProposals). Queued writes are rejected once those are resolved.
 func (r *Replica) stopLeading() {
 	r.endHold(cluster.ErrNotLeader)
 	r.parked.locks = false
@@ -263,12 +260,11 @@ func (r *Replica) stopLeading() {
 	r.forgetWaits()
 }
 
-// settleBefore gives back proposals that can never be committed. Terms only rise
-// along a log, so once an entry of a later term is applied, no entry of an
-// earlier term can follow it. All entries before that one must have been applied here,
-// one by one: what a snapshot skips may be among them (see settleInside).
+// failSupersededProposals rejects proposals that can never commit. Terms never decrease along a log, so once an entry
+// of term is applied, no entry of an earlier term can follow. All preceding entries must have been applied
+// individually, since a snapshot could hide the proposals (see abandonProposalsInSnapshot).
 //
-// What has queued up behind them goes back as well, lest it overtake them.
+// Queued writes are rejected too, so that they do not overtake the failed ones.
 func (r *Replica) settleBefore(term uint64) {
 	given := false
 	for _, seq := range slices.Sorted(maps.Keys(r.proposals.pending)) {
@@ -283,9 +279,8 @@ func (r *Replica) settleBefore(term uint64) {
 	}
 }
 
-// settleInside ends the wait for proposals that may have been committed inside a snapshot
-// whose last entry is of term: it holds what they did, if they did, and not whether. Those
-// of a later term come behind it.
+// abandonProposalsInSnapshot finishes with Unknown the proposals that may be covered by a snapshot ending in term: the
+// snapshot does not show whether they committed. Proposals of later terms follow the snapshot and stay pending.
 func (r *Replica) settleInside(term uint64) {
 	for _, seq := range slices.Sorted(maps.Keys(r.proposals.pending)) {
 		if p := r.proposals.pending[seq]; p.term <= term {
@@ -295,8 +290,8 @@ func (r *Replica) settleInside(term uint64) {
 	}
 }
 
-// expireCalls gives back calls whose deadline has passed: those that have not
-// been proposed certainly did not happen, those that have may.
+// expireCalls finishes the requests whose deadline has passed, with Unknown if they were proposed and with NotExecuted
+// otherwise.
 func (r *Replica) expireCalls(now int64) {
 	r.endWaits(now)
 	r.offerAgain()
@@ -331,7 +326,8 @@ func (r *Replica) expireCalls(now int64) {
 	}
 }
 
-// ExtendDeadlines gives all calls that are queued, proposed or waiting for a quorum more time, in nanoseconds.
+// ExtendDeadlines adds by nanoseconds to the deadline of every request that is queued, proposed or waiting for a
+// quorum.
 func (r *Replica) ExtendDeadlines(by int64) {
 	extend := func(calls []*Request) {
 		for _, c := range calls {

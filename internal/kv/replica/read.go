@@ -12,49 +12,43 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// Reads without a lease ask a quorum whether this replica still leads, and then
-// wait until everything that was committed when they asked is applied (ReadIndex;
-// Ongaro, 6.4). All reads that arrive while one question is out share the next.
+// Without a lease, a read confirms leadership with a quorum and then waits until the commit index at that time is
+// applied (ReadIndex; Ongaro, 6.4). Reads that arrive in the same round share one request.
 //
-// The library can lose a question without a word: the one that is open when a group
-// shrinks to one voter, for example, whom nobody answers any more. So the newest question
-// is asked again when the members have changed, and after a while without an answer. Its
-// answer stands for those before it too.
+// Raft can silently drop a ReadIndex request, for example when the group shrinks to one voter. The latest request is
+// therefore repeated after a membership change and after a timeout. Its response also confirms all earlier requests.
 
-// reads are the reads that wait for a quorum or for entries to be applied.
+// reads tracks the reads that wait for a quorum or for entries to be applied.
 type reads struct {
-	sequence uint64      // of the newest question
-	asked    []readBatch // by rising sequence
+	sequence uint64      // of the latest ReadIndex request
+	asked    []readBatch // in sequence order
 	askedAt  uint64      // ticks
-	waiting  []readBatch // confirmed, by rising index
-	// sent is how many questions of this term the heartbeats have carried, as the library
-	// counts them.
+	waiting  []readBatch // confirmed, in index order
+	// sent is the highest of raft's own ReadIndex sequence numbers sent in a heartbeat in this term.
 	sent uint64
 	// inFlightSince is read by any goroutine; see command.Call.InFlightSince.
 	inFlightSince atomic.Int64
 }
 
-// readBatch are reads that wait for the same.
+// readBatch is a group of reads that share a ReadIndex request.
 type readBatch struct {
-	at    uint64 // sequence of their question, then the index that must be applied
+	at    uint64 // request sequence; once confirmed, the index to wait for
 	calls []*Request
-	// proven, if not nil, waits for the quorum's answer itself; see proveLead.
+	// onConfirm, if not nil, is called with the quorum's response; see confirmLeadership.
 	proven func(error)
 }
 
-// askReadsAgain is after how many ticks without an answer the quorum is asked again.
+// readIndexRetryTicks is the timeout after which a ReadIndex request is repeated.
 const askReadsAgain = 6
 
-// TryRead answers a read at once if a lease allows it, and tells whether it did. now is a
-// monotonic time after the call has come. If it did not, the call is untouched. Any
-// goroutine may call it.
+// TryRead serves a read immediately under the lease and reports whether it did. If not, the call has no reply. now is a
+// monotonic time after the call arrived. It is safe to call from any goroutine.
 //
-// A read of a key that a transaction over several partitions has locked is not answered, nor one that has to go
-// elsewhere since the partition was split.
+// It does not serve keys that are locked by a cross-partition transaction or have moved in a split.
 //
-// Reading the clocks is a good part of what a read costs, so it is done once: whether a key
-// has expired is told from now. A brief read is validated afterwards. Any other may outlast the lease, so it is validated
-// beforehand: if the lease held at some time after the call arrived, the store has every write acknowledged before then.
+// Reading the clocks is a large part of the cost of a read, so it is done once, and key expiry is derived from now. A
+// brief read is validated afterwards. Any other may outlast the lease, so it is validated beforehand: if the lease was
+// valid at some time after the call arrived, the store has every write acknowledged before then.
 func (r *Replica) TryRead(c *command.Call, now int64) bool {
 	c.Locked = false
 	check, ok := r.lease.begin(now)
@@ -76,8 +70,8 @@ func (r *Replica) TryRead(c *command.Call, now int64) bool {
 	return true
 }
 
-// ReadAny answers a read from whatever this replica has applied, possibly behind.
-// It tells whether it did: an empty replica cannot. Any goroutine may call it.
+// ReadAny serves a read from the locally applied, possibly stale, state and reports whether it did; an empty replica
+// cannot. It is safe to call from any goroutine.
 func (r *Replica) ReadAny(c *Request) bool {
 	r.published.Lock()
 	usable := r.published.readable
@@ -86,7 +80,7 @@ func (r *Replica) ReadAny(c *Request) bool {
 	if !usable || r.isLoading() {
 		return false
 	}
-	c.Call.ReadAny = true // it may be behind, so nothing that is under way is worth a wait
+	c.Call.ReadAny = true // a stale read need not wait for in-flight writes
 	r.run(c.Call, r.now())
 	if st != r.store.Load() { // it may have read the placeholder for a snapshot
 		c.Call.Out.Reset()
@@ -95,7 +89,7 @@ func (r *Replica) ReadAny(c *Request) bool {
 	return !c.Call.Astray
 }
 
-// run executes a read on the store as it is, at a time in milliseconds since the Unix epoch.
+// executeRead runs a read against the current store at time now, in Unix milliseconds.
 func (r *Replica) run(c *command.Call, now int64) {
 	if c.InFlightSince = 0; !c.ReadAny {
 		c.InFlightSince = r.reads.inFlightSince.Load()
@@ -126,28 +120,27 @@ func (r *Replica) advanceInFlight() {
 	}
 }
 
-// now is the time in milliseconds since the Unix epoch. Any goroutine may call it.
+// now returns the Unix time in milliseconds. It is safe to call from any goroutine.
 func (r *Replica) now() int64 { return r.notBeforeLog(r.clock.WallMillis()) }
 
-// notBeforeLog returns what a clock shows, but never a time before that of a batch in the
-// log: under a leader whose clock is behind, what had expired must not come back.
+// notBeforeLog clamps a wall time to the time of the latest batch, so that expired keys do not reappear under a leader
+// with a slow clock.
 func (r *Replica) notBeforeLog(wallMillis int64) int64 { return max(wallMillis, r.newest.Load()) }
 
-// stamp returns the time for a new batch, which is never before that of an earlier one.
+// nextBatchTime returns the timestamp for a new batch. Batch timestamps never decrease.
 func (r *Replica) stamp() int64 {
 	r.noteTime(r.now())
 	return r.newest.Load()
 }
 
-// noteTime takes note of the time of a batch. Only the owner calls it.
+// observeBatchTime advances lastBatchTime to t. Only the owner calls it.
 func (r *Replica) noteTime(t int64) { r.newest.Store(max(t, r.newest.Load())) }
 
-// askReads starts one question to the quorum for all queued reads, unless the
-// lease answers them or there is nobody to ask.
+// startReads serves the queued reads under the lease or on the fast path if it can, and issues one ReadIndex request
+// for the rest.
 //
-// It waits until an entry of this leader's own term is applied. For a single voter the
-// library does not: it would answer with the commit index that it started with, which may
-// be older than what an earlier life has acknowledged.
+// It waits until an entry of the leader's own term is applied. Raft skips that wait for a single voter and would return
+// its initial commit index, which may precede writes acknowledged before a restart.
 func (r *Replica) askReads() {
 	if !r.leading || r.appliedTerm != r.raftTerm {
 		return
@@ -178,7 +171,7 @@ func (r *Replica) askReads() {
 	r.askQuorum()
 }
 
-// askQuorum asks the newest question, for the first time or again.
+// requestReadIndex sends or resends the latest ReadIndex request.
 func (r *Replica) askQuorum() {
 	if r.leading && len(r.reads.asked) > 0 {
 		r.reads.askedAt = r.ticks
@@ -186,7 +179,7 @@ func (r *Replica) askQuorum() {
 	}
 }
 
-// confirmed notes the quorum's answer.
+// confirm handles a ReadIndex response.
 func (rs *reads) confirmed(s raft.ReadState) {
 	sequence := binary.BigEndian.Uint64(s.RequestCtx)
 	for len(rs.asked) > 0 && rs.asked[0].at <= sequence {
@@ -198,7 +191,7 @@ func (rs *reads) confirmed(s raft.ReadState) {
 	}
 }
 
-// serveReads answers the reads whose index is applied.
+// serveReads executes the confirmed reads whose index is applied.
 func (r *Replica) serveReads() {
 	for len(r.reads.waiting) > 0 && r.reads.waiting[0].at <= r.applied {
 		for _, c := range r.reads.waiting[0].calls {
@@ -215,7 +208,7 @@ func (r *Replica) serveReads() {
 	}
 }
 
-// fail gives all waiting reads back: a read can always be tried elsewhere.
+// fail rejects all pending reads, which can always be retried elsewhere.
 func (rs *reads) fail(r *Replica) {
 	for _, b := range slices.Concat(rs.asked, rs.waiting) {
 		r.finishAll(b.calls, NotExecuted)
@@ -229,7 +222,7 @@ func (rs *reads) fail(r *Replica) {
 	}
 }
 
-// expire gives back reads whose deadline has passed.
+// expire rejects the reads whose deadline has passed.
 func (rs *reads) expire(r *Replica, now int64) {
 	for _, batches := range [][]readBatch{rs.asked, rs.waiting} {
 		for i := range batches {

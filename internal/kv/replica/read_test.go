@@ -10,11 +10,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// TestASingleVoterReadsNothingThatIsOlderThanWhatItHasAcknowledged: what its log says to
-// be committed is older, since that is written with the next entries.
+// The commit index in the log lags behind acknowledged writes, because it is written with the next entry.
 func TestASingleVoterReadsNothingThatIsOlderThanWhatItHasAcknowledged(t *testing.T) {
 	s := newStandOf(t, abc().Voters[:1])
-	// elect makes it leader; the entry that its term begins with is on its way into the log.
+	// elect makes the replica leader and leaves the first entry of its term unsynced.
 	elect := func() {
 		require.NoError(t, s.r.rn.Campaign())
 		for range 3 {
@@ -39,13 +38,12 @@ func TestASingleVoterReadsNothingThatIsOlderThanWhatItHasAcknowledged(t *testing
 	read := s.submit("GET", "k")
 	s.requireOpen(read)
 	s.sync()
-	s.round() // what it may read now it reads in the next round
+	s.round() // the read is served in the next round
 	s.requireOutcome(Done, read)
 	require.Equal(t, "$3\r\nnew\r\n", string(read.Call.Out.Buf))
 }
 
-// TestAReadGoesOnWhenItsQuestionIsLost: the library forgets it when the group shrinks to one
-// voter, and nobody answers heartbeats any more.
+// Raft drops a pending ReadIndex request when the group shrinks to one voter and heartbeat responses stop.
 func TestAReadGoesOnWhenItsQuestionIsLost(t *testing.T) {
 	s := newStand(t)
 	s.lead()
@@ -70,7 +68,7 @@ func TestAReadGoesOnWhenItsQuestionIsLost(t *testing.T) {
 	require.NoError(t, s.r.ChangeConfig(&cluster.ChangeConfig{ExpectedIndex: s.r.config.Index, Remove: []uint64{2, 3}}))
 	s.sync()
 	s.requireOpen(read)
-	for range 2 { // into the joint configuration, and out of it
+	for range 2 { // enter and leave the joint configuration
 		s.confirm(2)
 		s.confirm(3)
 	}

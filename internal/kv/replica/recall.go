@@ -10,34 +10,37 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// A node that has forwarded a write to a leader that died does not know what became of it. It sends it again,
-// to the next leader, which answers what the write was answered or executes it. So that nothing happens twice:
+// Retry deduplication. If a leader fails after a write was forwarded to it, the forwarding node does not know the
+// outcome and resends the write to the next leader, which returns the cached reply or executes it. The write runs at
+// most once because:
 //
-//   - The log names the write (command.AppendNames), and all replicas remember for some seconds what those
-//     with a name were answered.
-//   - A leader executes it only in the term that it was sent for, and a node sends it again only to a leader of
-//     a later term. So when that one has applied an entry of its own, no earlier try can come any more.
-//   - Who does not remember far enough back says so. Then nobody knows.
+//   - The log records its request ID (command.AppendNames), and all replicas cache the replies
+//     of such writes for a few seconds.
+//   - A leader executes a write only in the term that it was sent for, and a retry goes only to
+//     the leader of a later term. Once that leader has applied an entry of its own term, no
+//     earlier attempt can commit.
+//   - A leader whose cache does not reach back far enough reports an unknown outcome.
 //
-// What is remembered is no part of the state: it ends with the process, and when a snapshot arrives.
+// The cache is not replicated state. It is lost on restart and when a snapshot is installed.
 
-// Sent says how a write goes from node to node.
+// Forwarding is the retry state of a forwarded write.
 type Sent struct {
-	// ID names the write in the cluster; it stays when the write is sent again.
+	// ID identifies the write in the cluster and is the same for all retries.
 	ID uint64
-	// Term is that of the leader to which it was sent last.
+	// Term is the term of the leader to which the write was last sent.
 	Term uint64
-	// Lost is the last term whose leader may have executed it and has not said so; 0: there was none.
+	// LostTerm is the last term whose leader may have executed the write without replying, or 0.
 	Lost uint64
-	// Age is how long ago it was first sent at most, in nanoseconds, counted when its node knew of the leader.
+	// Age is an upper bound, in nanoseconds, on the time since the first attempt, measured when the sender knew of the
+	// current leader.
 	Age int64
-	// LostAt is when its node noticed that the leader of Lost was gone, on its monotonic clock.
+	// LostAt is the monotonic time at which the sender noticed that the leader of LostTerm had failed.
 	LostAt int64
 
-	since, sinceWall int64 // when it was first sent, in nanoseconds on the clocks of its node
+	since, sinceWall int64 // time of the first attempt, in nanoseconds on the sender's clocks
 }
 
-// Address notes that a write goes to the leader of a term, by a request with an ID.
+// MarkForwarded records that the write is being sent to the leader of term with the given request ID.
 func (r *Request) Address(term, id uint64, clock Clock) {
 	now, wall := readBoth(clock)
 	if r.Sent == nil {
@@ -50,9 +53,8 @@ func (r *Request) Address(term, id uint64, clock Clock) {
 	s.Term, s.Age = term, ageOf(now-s.since, wall-s.sinceWall)
 }
 
-// ageOf returns for how long something has been there at most, by what two clocks have moved since then. The monotonic
-// one may stand still while the machine sleeps, and the wall clock can be put back meanwhile. So if they have moved
-// apart, it may have been there for ever.
+// ageOf returns an upper bound on elapsed time, given how far each clock has advanced. The monotonic clock may stop
+// during a suspension and the wall clock may be set back, so if they disagree, the age is unbounded.
 func ageOf(monotonic, wall int64) int64 {
 	if time.Duration(wall-monotonic).Abs() > unnoticed+time.Duration(monotonic/driftDivisor) {
 		return -never
@@ -60,10 +62,10 @@ func ageOf(monotonic, wall int64) int64 {
 	return max(monotonic, wall)
 }
 
-// Lose notes that the leader to which a write was sent does not say what became of it.
+// MarkLost records that the outcome of the last attempt is unknown.
 func (s *Sent) Lose(now int64) { s.Lost, s.LostAt = s.Term, now }
 
-// MayHaveHappened tells whether a call may have been executed that has to be sent again.
+// MayHaveExecuted reports whether an earlier attempt of the request may have been executed.
 func (r *Request) MayHaveHappened() bool {
 	return r.Wait != nil && r.Wait.Lost || r.Sent != nil && r.Sent.Lost != 0
 }
@@ -71,7 +73,7 @@ func (r *Request) MayHaveHappened() bool {
 // errOtherTerm means that a write was sent for another term than this one.
 var errOtherTerm = errors.New("the write was sent to the leader of another term")
 
-// namesOf returns the names of those calls that other nodes may have to send again.
+// encodeRequestIDs encodes the IDs of the forwarded writes in calls, which their senders may retry.
 func (r *Replica) namesOf(calls []*Request) ([]byte, error) {
 	names := r.proposals.names[:0]
 	for i, c := range calls {
@@ -87,8 +89,8 @@ func (r *Replica) namesOf(calls []*Request) ([]byte, error) {
 	return names, nil
 }
 
-// recall answers those writes of a batch that an earlier leader has executed, or may have, and returns the
-// others in its memory. All entries of earlier terms are applied.
+// deduplicate replies to the writes that an earlier leader executed or may have executed, and returns the rest, reusing
+// batch. All entries of earlier terms must be applied.
 func (r *Replica) recall(batch []*Request) []*Request {
 	return slices.DeleteFunc(batch, func(c *Request) bool {
 		s := c.Sent
@@ -115,49 +117,49 @@ func (r *Replica) recall(batch []*Request) []*Request {
 }
 
 const (
-	// recallFor is for how long answers are remembered at least, if there is room.
+	// replyCacheTTL is the minimum time for which replies are cached, space permitting.
 	recallFor = 5 * time.Second
-	// recallBytes is the room for them, of all partitions of a node, twice.
+	// replyCacheBytes is the size of each of the two cache generations, summed over all partitions.
 	recallBytes = 16 << 20
-	// A partition has no less and no more than this of it.
+	// The bounds of one partition's share.
 	minRecallBytes, maxRecallBytes = 64 << 10, 4 << 20
 )
 
-// recollection is what a replica remembers of the newest named writes: all that were applied since a time.
+// replyCache holds the results of all writes with a request ID that were applied since completeSince.
 type recollection struct {
-	room       int // of each
+	room       int // bytes per generation
 	young, old recalledWrites
 }
 
-// recalledWrites are answers one behind the other:
+// replyGeneration is a sequence of encoded results:
 //
 //	+----+--------+-------+--------+-------+
-//	| id | before | after | length | reply |   the others are uvarints; length 0: it was too long
+//	| id | before | after | length | reply |   the others are uvarints; length 0: reply too long
 //	+----+--------+-------+--------+-------+
 //	  u64
 type recalledWrites struct {
 	began   int64 // monotonic
 	buf     []byte
-	index   map[uint64]int // by ID, of the first indexed bytes: it is made when somebody asks
+	index   map[uint64]int // offsets in buf[:indexed] by ID; built lazily
 	indexed int
 }
 
-// recalled is what became of a write: the revisions before and after it, and its reply.
+// cachedReply is the result of a write: the revisions before and after it, and its reply.
 type recalled struct {
 	id, before, after uint64
 	reply             []byte
 }
 
-// begin forgets everything. What is applied from now on will be remembered.
+// reset empties the cache, which is complete from now on.
 func (m *recollection) begin(partitions uint32, now int64) {
 	*m = recollection{room: min(max(recallBytes/int(max(partitions, 1)), minRecallBytes), maxRecallBytes)}
 	m.young.began, m.old.began = now, now
 }
 
-// since returns the monotonic time from which on nothing is missing.
+// completeSince returns the monotonic time since which no write is missing.
 func (m *recollection) since() int64 { return m.old.began }
 
-// add remembers a write.
+// add caches the result of a write.
 func (m *recollection) add(w *recalled, clock Clock) {
 	if len(m.young.buf) >= m.room {
 		m.turn(clock.Monotonic())
@@ -171,14 +173,15 @@ func (m *recollection) add(w *recalled, clock Clock) {
 	m.young.buf = append(binary.AppendUvarint(b, uint64(len(reply))), reply...)
 }
 
-// forget drops what is old, and the room that was not needed for long.
+// expire drops the previous generation once the current one is older than replyCacheTTL. This also frees unused
+// buffers.
 func (m *recollection) forget(now int64) {
 	if now-m.young.began >= recallFor.Nanoseconds() && (len(m.young.buf) > 0 || m.old.buf != nil) {
 		m.turn(now)
 	}
 }
 
-// turn makes the young ones the old ones, which are forgotten.
+// rotate discards the previous generation and starts a new one.
 func (m *recollection) turn(now int64) {
 	room := m.old.buf[:0]
 	if len(m.old.buf) < cap(m.old.buf)/4 {
@@ -187,7 +190,7 @@ func (m *recollection) turn(now int64) {
 	m.old, m.young = m.young, recalledWrites{began: now, buf: room}
 }
 
-// find returns what became of a write. The reply is valid until the next call.
+// find returns the cached result of a write. The reply is valid until the next call.
 func (m *recollection) find(id uint64) (recalled, bool) {
 	if w, ok := m.young.find(id); ok {
 		return w, true

@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// TestAWriteThatIsSentAgainHappensOnce: a leader of a later term answers what it was answered, or executes it.
+// The leader of a later term either returns the cached reply or executes the write.
 func TestAWriteThatIsSentAgainHappensOnce(t *testing.T) {
 	s := newStand(t)
 	first := s.lead()
@@ -39,7 +39,7 @@ func TestAWriteThatIsSentAgainHappensOnce(t *testing.T) {
 	requireReply(":3", Sent{ID: 4, Term: next})
 }
 
-// TestAWriteThatANodeSleptOverIsOld: a leader that began meanwhile would execute it again.
+// If the age were too low, a leader that started during the suspension would execute the write again.
 func TestAWriteThatANodeSleptOverIsOld(t *testing.T) {
 	for name, c := range map[string]struct{ slept, putBack, atLeast time.Duration }{
 		"awake":                            {atLeast: time.Second},
@@ -86,7 +86,7 @@ func TestWhatIsRememberedIsBounded(t *testing.T) {
 	require.True(t, found)
 	require.Empty(t, w.reply)
 
-	for range 4 { // nobody writes any more
+	for range 4 { // no further writes
 		clock.mono += recallFor.Nanoseconds()
 		m.forget(clock.mono)
 	}

@@ -1,11 +1,10 @@
 package replica
 
-// reclaimAtOnce is how many nodes of deleted collections a call of Reclaim gives back, and how many keys it looks at that
-// may have gone to another partition: less than a millisecond's work.
+// reclaimBatch is how many nodes of deleted collections one call of Reclaim frees, and how many keys it checks for
+// having moved in a split. This takes less than a millisecond.
 const reclaimAtOnce = 200
 
-// hasPruned tells whether the state has only the partition's own keys, as it had before the last split. Until then all that
-// reads the whole state takes longer.
+// hasPruned reports whether the keys that moved in the last split have been removed. Until then, full scans are slower.
 func (r *Replica) hasPruned() bool {
 	st := r.store.Load()
 	st.RLock()
@@ -13,8 +12,8 @@ func (r *Replica) hasPruned() bool {
 	return st.HasPruned()
 }
 
-// Reclaim gives back some memory of large collections that were deleted, and of keys that went to another partition. It
-// tells whether there is more. The owner calls it when there is time.
+// Reclaim frees some of the memory of large deleted collections and of keys that moved in a split, and reports whether
+// more remains. The owner calls it when idle.
 func (r *Replica) Reclaim() (more bool) {
 	if !r.running() || r.frozen {
 		return false

@@ -6,10 +6,10 @@ import "runtime"
 // node's memory, it installs the snapshot file alone, drops the old state, and loads the file then. Until that is done it
 // serves no reads, applies no entries, writes no snapshot and does not stand for election. Its log takes entries.
 
-// hasRoomFor tells whether a snapshot of so many bytes can be loaded while the old state exists.
+// hasMemoryFor reports whether a snapshot of the given size can be loaded alongside the old state.
 func (r *Replica) hasRoomFor(bytes int64) bool { return r.room.gate == nil || r.room.gate.Fits(bytes) }
 
-// isLoading tells whether the store is an empty placeholder. Any goroutine may call it.
+// isLoading reports whether the store is an empty placeholder. It is safe to call from any goroutine.
 func (r *Replica) isLoading() bool { return r.room.loading.Load() }
 
 // loadInstalled fills the store from the snapshot that the log starts with.

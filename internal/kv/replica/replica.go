@@ -22,15 +22,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// Replica is one member of a Raft group. See the package comment for which
-// goroutine may call what.
+// Replica is one member of a Raft group. See the package comment for the concurrency rules.
 //
-// Who leads is kept in three places. The library knows it first. raftLeader, raftRole and
-// leading are what the owner has acted on (noteLeadership). leader and published are for
-// other goroutines; the node's routing learns from there, and from other nodes.
+// Leadership is tracked in three places. Raft learns of a change first. raftLeader, raftRole and leading are the state
+// that the owner has acted on (updateLeadership). leader and published expose it to other goroutines, including the
+// node's router.
 type Replica struct {
 	partition uint32
-	count     atomic.Uint32 // of partitions
+	count     atomic.Uint32
 	databases ring.Layout
 	id        uint64
 	node      cluster.NodeID
@@ -48,18 +47,18 @@ type Replica struct {
 	lease lease
 	queue queue
 	doubt doubt
-	// published is what Status and Leadership show.
+	// published holds the results of Status and Leadership.
 	published struct {
 		sync.Mutex
 		status     cluster.ReplicaStatus
 		leadership cluster.Leadership
 		leading    bool // and able to serve
-		readable   bool // holds a state of the partition
+		readable   bool // the store has the partition's data
 	}
 	leader   atomic.Uint64 // replica ID, 0 if unknown
 	contexts command.Contexts
-	newest   atomic.Int64  // time of the newest batch that was applied or proposed
-	received atomic.Uint64 // snapshot streams, for the names of their files
+	newest   atomic.Int64  // latest applied or proposed batch, in Unix milliseconds
+	received atomic.Uint64 // counts received snapshots, to name their files
 
 	// Everything below belongs to the owner.
 
@@ -69,9 +68,9 @@ type Replica struct {
 	commits  commits
 	settings cluster.Settings
 	state    cluster.ReplicaState
-	reason   string // why the state is Refused
-	// outdated is what this build cannot execute, and unapplied are the responses that
-	// the library waits for since; see outdated.go.
+	reason   string // why the replica is quarantined
+	// unsupported describes the entry that this version cannot apply, and unapplied holds the apply responses withheld
+	// from raft since then; see unsupported.go.
 	outdated  string
 	unapplied []*raftpb.Message
 
@@ -80,26 +79,26 @@ type Replica struct {
 	raftLeader uint64
 	leading    bool
 	electedAt  uint64           // ticks
-	leadsSince int64            // monotonic, no later than anybody knew of it
-	inStep     bool             // sends heartbeats in the same ticks as the host's other leaders, so that they share frames
-	handedOver bool             // told another replica to campaign in this term
+	leadsSince int64            // monotonic; before any other node knew of it
+	inStep     bool             // with the host's other leaders, so that they share frames
+	handedOver bool             // started a leadership transfer in this term
 	acked      map[uint64]int64 // by voter: SentAt of the newest heartbeat it answered
 	awakeSince int64            // heartbeats up to this monotonic time grant no lease
 	answered   []uint64         // voters that answered a heartbeat in this round
 	voteHold   int64            // no votes before this monotonic time
 	heardAt    int64            // SentAt of the last heartbeat from the leader
 	heardTerm  uint64           // and its term
-	counted    int64            // nanoseconds for which that leader counts on this voter; 0: not told
+	counted    int64            // lease advertised by that leader, in nanoseconds; 0 if none
 	succession succession
 	seen       map[uint64]cluster.NodeID
 	odd        oddities
-	cut        uint64 // see mayCut; 0: the library's log ends where the stored one does
+	cut        uint64 // see recordPendingTruncation; 0 if none
 
 	applied     uint64
 	appliedTerm uint64
 	config      cluster.Config
-	reported    cluster.Config // config, as far as its commit is on stable storage
-	shape, born Shape          // what the partition has of the slots now, and had at first
+	reported    cluster.Config // latest config whose commit is on stable storage
+	shape, born Shape          // current and initial slots
 	owing       map[uint32]struct{}
 
 	proposals    proposals
@@ -112,25 +111,23 @@ type Replica struct {
 	events       notify.Teller
 	context      command.Context
 	args         [][]byte      // of the command being applied
-	discard      command.Reply // replies that nobody waits for
+	discard      command.Reply // sink for replies without a caller
 	reads        reads
 	compact      compaction
-	// frozen: a change around consensus is being written; the group stands still.
+	// frozen halts the replica while ForceSoleVoter persists its configuration.
 	frozen bool
-	held   *hold                // nil while writes are proposed as they come; see hold.go
-	alone  *alone               // nil if the library has the group; see alone.go
-	change *raftpb.ConfChangeV2 // to be proposed by the leader of the next term
-	// generation tells completions of a group that was started again from those
-	// of the one before.
+	held   *hold                // nil unless writes are paused; see pause.go
+	alone  *alone               // nil unless active; see single_voter.go
+	change *raftpb.ConfChangeV2 // pending membership change; see proposeChange
+	// generation is incremented by restartRaft, to detect completions meant for an earlier RawNode.
 	generation uint64
 	incoming   map[uint64]*incomingSnapshot // by index
 	ticks      uint64
 	statusOld  bool // the published status is out of date
 }
 
-// Create makes the log write that starts the life of a replica. Voters is the
-// configuration that the partition starts with; nil makes an empty replica that
-// waits for a leader to fill it.
+// Create returns the log write that creates a replica. voters is the partition's initial configuration; if it is nil,
+// the replica starts empty and waits for a snapshot from the leader.
 func Create(partition uint32, id uint64, voters []cluster.Replica) (*wal.Write, error) {
 	config := cluster.Config{}
 	w := &wal.Write{Partition: partition, Replica: id}
@@ -150,8 +147,7 @@ func Create(partition uint32, id uint64, voters []cluster.Replica) (*wal.Write, 
 	return w, nil
 }
 
-// New opens a replica that the log knows, from its newest snapshot. The log is
-// replayed by the library as entries that are committed already.
+// New opens a replica from the latest snapshot in its log. Raft then replays the log as committed entries.
 func New(o Options, recovered *wal.Replica) (*Replica, error) {
 	r := newReplica(o)
 	st := r.newStore()
@@ -204,7 +200,7 @@ func New(o Options, recovered *wal.Replica) (*Replica, error) {
 	return r, nil
 }
 
-// startRaft makes the library's side of the group from what is on stable storage.
+// startRaft creates the RawNode from the stored state.
 func (r *Replica) startRaft(hard *raftpb.HardState) error {
 	r.storage = &storage{r: r, hard: hard}
 	rn, err := raft.NewRawNode(&raft.Config{
@@ -235,8 +231,8 @@ func (r *Replica) startRaft(hard *raftpb.HardState) error {
 	return nil
 }
 
-// NewRefused makes a replica that takes no part in its group and only reports
-// why, so that the coordinator replaces it.
+// NewQuarantined returns a replica that does not participate in its group and only reports the reason, so that the
+// coordinator replaces it.
 func NewRefused(o Options, reason string) *Replica {
 	r := newReplica(o)
 	r.store.Store(r.newStore())
@@ -279,24 +275,23 @@ func newReplica(o Options) *Replica {
 	return r
 }
 
-// newStore makes an empty state.
+// newStore returns an empty store.
 func (r *Replica) newStore() *store.Store {
 	st := store.New(r.seed)
 	st.KeepHistory(r.history)
 	return st
 }
 
-// Partition returns the partition that the replica is a copy of.
+// Partition returns the replica's partition.
 func (r *Replica) Partition() uint32 { return r.partition }
 
 // ID returns the replica ID.
 func (r *Replica) ID() uint64 { return r.id }
 
-// Store returns the replica's state, for counting; it changes when a snapshot
-// arrives.
+// Store returns the replica's store, for statistics. Installing a snapshot replaces it.
 func (r *Replica) Store() *store.Store { return r.store.Load() }
 
-// SetSettings takes over changed settings of the cluster.
+// SetSettings applies changed cluster settings.
 func (r *Replica) SetSettings(s cluster.Settings) {
 	if s.Reads == cluster.ReadsIndex {
 		r.lease.revoke()
@@ -304,11 +299,10 @@ func (r *Replica) SetSettings(s cluster.Settings) {
 	r.settings = s
 }
 
-// running tells whether the replica takes part in its group.
+// running reports whether the replica participates in its group.
 func (r *Replica) running() bool { return r.rn != nil && r.state != cluster.ReplicaRefused }
 
-// refuse takes the replica out of its group: it found that what it holds cannot
-// be trusted.
+// quarantine takes the replica out of its group because its data cannot be trusted.
 func (r *Replica) refuse(err error) {
 	if r.state == cluster.ReplicaRefused {
 		return
@@ -319,12 +313,11 @@ func (r *Replica) refuse(err error) {
 	if r.leading {
 		r.leading, r.raftLeader = false, 0
 		r.stopLeading()
-	} // else who leads goes on leading, and the next leader tells all nodes
+	} // otherwise the known leader stays valid until a new one announces itself
 	r.announce()
 }
 
-// setState derives the state from the configuration: a replica that was a member
-// and is none now was removed.
+// setState derives the replica's state from its configuration.
 func (r *Replica) setState() {
 	switch {
 	case r.state == cluster.ReplicaRefused:
@@ -337,8 +330,7 @@ func (r *Replica) setState() {
 	}
 }
 
-// Close gives back every call that the replica still holds. The owner calls it
-// once, last.
+// Close finishes all outstanding requests. The owner calls it once, after all other calls.
 func (r *Replica) Close() {
 	r.lease.revoke()
 	r.leading = false
@@ -352,7 +344,7 @@ func (r *Replica) Close() {
 	r.refuseQueued()
 }
 
-// snapshotMetadata describes the applied state as the library wants it.
+// snapshotMetadata returns raft snapshot metadata for the applied state.
 func (r *Replica) snapshotMetadata() *raftpb.Snapshot {
 	return &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{
 		ConfState: proto.Clone(confState(&r.config)).(*raftpb.ConfState),

@@ -2,29 +2,28 @@ package replica
 
 import "github.com/ringkv/ringkv/internal/kv/store"
 
-// maxServed is how many calls a replica remembers that got elements. They are needed until their
-// nodes have asked a new leader.
+// maxServed is how many served blocking commands a replica remembers. Each is needed until its node has retried with a
+// new leader.
 const maxServed = 8192
 
-// served are the calls of which a replica knows that they took elements they may have waited for:
-// the newest of its partition, whoever led it.
+// servedWaiters records the partition's most recent blocking commands that popped elements, under any leader.
 type served struct {
-	from  *store.Store // whose batches they are from
-	known uint64       // the revision from which on none is missing
-	calls []servedCall // a ring
-	next  int          // of the ring, when it is full
+	from  *store.Store // the store that the record refers to
+	known uint64       // revision since which no call is missing
+	calls []servedCall // ring buffer
+	next  int          // next slot to overwrite once the ring is full
 }
 
 type servedCall struct{ id, revision uint64 }
 
-// follow notes from where on the batches of a store are seen. It needs the store's lock.
+// track resets the record if the store was replaced. The caller must hold the store's lock.
 func (s *served) follow(st *store.Store) {
 	if s.from != st {
 		*s = served{from: st, known: st.Revision()}
 	}
 }
 
-// add notes the calls that took something in a batch, which ended at a revision.
+// add records the calls served by a batch that ended at revision.
 func (s *served) add(ids []uint64, revision uint64) {
 	for _, id := range ids {
 		c := servedCall{id, revision}
@@ -38,7 +37,7 @@ func (s *served) add(ids []uint64, revision uint64) {
 	}
 }
 
-// has tells whether a call got something.
+// has reports whether the call was served.
 func (s *served) has(id uint64) bool {
 	for _, c := range s.calls {
 		if c.id == id {

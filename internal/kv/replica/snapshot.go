@@ -25,23 +25,21 @@ type compaction struct {
 	wanted     bool // the host needs the log's space
 }
 
-// Compact asks for a snapshot soon, because this partition holds old segments
-// back.
+// Compact requests a snapshot, because this partition prevents old log segments from being deleted.
 func (r *Replica) Compact() {
-	if !r.compact.running { // else it will soon be done
+	if !r.compact.running { // a running compaction is enough
 		r.compact.wanted = true
 	}
 }
 
-// A state above largeState bytes is written again only when the log has half as much as it has
-// beyond them. Else a partition with a hash of ten million fields, 400 MB, would write all of it
-// after every 100,000 changes, and do little else.
+// A state larger than largeState is snapshotted only when the log has grown by half of the excess. Otherwise a
+// partition with a 400 MB hash of ten million fields would rewrite it after every 100,000 changes and do little else.
 const (
 	largeState = 16 << 20
 	logShare   = 2
 )
 
-// hasLongLog tells whether enough was applied since the last snapshot to be worth another one.
+// hasLongLog reports whether enough was applied since the last snapshot to justify another.
 func (r *Replica) hasLongLog() bool {
 	c := &r.compact
 	if c.operations < r.settings.CompactionOperations && c.bytes < r.settings.CompactionBytes {
@@ -53,12 +51,12 @@ func (r *Replica) hasLongLog() bool {
 	return c.bytes >= (st.Bytes()-largeState)/logShare
 }
 
-// newRests is how many times as long as it works a replica rests that writes its first snapshot. After a split all new
-// partitions do so, one after the other, and nothing waits for it but the log of the old ones.
+// firstSnapshotPauseFactor is the Host.Pace factor for a replica's first snapshot. After a split every child partition
+// writes one in turn, and only the truncation of the parents' logs waits for them.
 const newRests = 6
 
-// maybeCompact writes the state to a snapshot file when enough has been applied,
-// so that the log up to there can go. Writes go on meanwhile.
+// maybeCompact writes a snapshot file in the background when enough has been applied, so that the log can be truncated.
+// Writes continue meanwhile.
 func (r *Replica) maybeCompact() {
 	c := &r.compact
 	if c.running || len(r.owing) > 0 || !c.wanted && !r.hasLongLog() || r.applied < r.log.FirstIndex() || r.outdated != "" {
@@ -90,7 +88,7 @@ func (r *Replica) maybeCompact() {
 	})
 }
 
-// compacted points the log to a finished snapshot file.
+// compacted records a finished snapshot file in the log.
 func (r *Replica) compacted(ref *wal.SnapshotRef, err error) {
 	if err != nil || !r.running() {
 		r.compact.running = false
@@ -100,7 +98,7 @@ func (r *Replica) compacted(ref *wal.SnapshotRef, err error) {
 		return
 	}
 	if newest := r.log.Snapshot(); newest != nil && newest.Index > ref.Index {
-		// One came from the leader meanwhile: the log has no entries between the two.
+		// A newer snapshot arrived from the leader, and the log has no entries between the two.
 		r.compact.running = false
 		r.removeSnapshot(ref)
 		return
@@ -111,14 +109,12 @@ func (r *Replica) compacted(ref *wal.SnapshotRef, err error) {
 	})
 }
 
-// SnapshotMeta is what goes with a state as JSON, into the log and to other nodes. Builds
-// that do not know a field overlook it.
+// SnapshotMeta is the JSON metadata stored and sent with a snapshot. Older versions ignore unknown fields.
 type SnapshotMeta struct {
 	cluster.Config
-	// Newest is the time of the newest batch in the state, in milliseconds since the
-	// Unix epoch; 0 from a build that did not tell.
+	// Newest is the time of the last included batch, in Unix milliseconds, or 0 from older versions.
 	Newest int64 `json:"newest,omitempty"`
-	// Shape is left out by partitions that were there from the beginning and never split.
+	// Shape is omitted for an original partition that was never split.
 	Shape *Shape `json:"shape,omitempty"`
 }
 
@@ -138,7 +134,7 @@ func (r *Replica) takeSnapshot() *store.Snapshot {
 	return st.Snapshot()
 }
 
-// write makes a durable snapshot file and fills in what ref says of it.
+// writeSnapshotFile writes and syncs a snapshot file and records its name, size and CRC in ref.
 func (r *Replica) write(ref *wal.SnapshotRef, name string, body func(io.Writer) error) error {
 	f, err := wal.CreateSnapshotFile(r.fs, r.dir, name)
 	if err != nil {
@@ -156,7 +152,7 @@ func (r *Replica) write(ref *wal.SnapshotRef, name string, body func(io.Writer) 
 	return nil
 }
 
-// removeSnapshot deletes a snapshot file that the log does not name.
+// removeSnapshot deletes a snapshot file that the log does not reference.
 func (r *Replica) removeSnapshot(ref *wal.SnapshotRef) {
 	r.host.Background(func() {
 		if err := r.fs.Remove(path.Join(r.dir, ref.File)); err != nil {
@@ -165,7 +161,7 @@ func (r *Replica) removeSnapshot(ref *wal.SnapshotRef) {
 	})
 }
 
-// load fills a store from a snapshot file. It calls rest between pieces.
+// load fills a store from a snapshot file, calling pause between reads.
 func (r *Replica) load(st *store.Store, name string, rest func()) error {
 	f, err := wal.OpenSnapshotFile(r.fs, r.dir, name)
 	if err != nil {
@@ -178,8 +174,8 @@ func (r *Replica) load(st *store.Store, name string, rest func()) error {
 	return nil
 }
 
-// sendSnapshot streams the applied state to a replica that is too far behind for
-// the log. The message that the library made only says that one is needed.
+// sendSnapshot streams the applied state to a replica that is too far behind for the log. Raft's message carries no
+// data.
 func (r *Replica) sendSnapshot(to cluster.NodeID, m *raftpb.Message) {
 	h := SnapshotHeader{
 		Partition: r.partition, From: r.id, To: m.GetTo(),
@@ -203,17 +199,15 @@ func (r *Replica) sendSnapshot(to cluster.NodeID, m *raftpb.Message) {
 	})
 }
 
-// incomingSnapshot is a received and checked state that waits for the library to
-// accept it.
+// incomingSnapshot is a received and verified snapshot that raft has yet to accept.
 type incomingSnapshot struct {
 	header SnapshotHeader
 	ref    *wal.SnapshotRef
 	store  *store.Store // nil: it is loaded after it is installed; see reload.go
 }
 
-// ReceiveSnapshot stores a snapshot stream and offers it to the group. It blocks
-// while the stream lasts, on any goroutine, and returns when the state is on
-// stable storage and the group has been told.
+// ReceiveSnapshot writes a snapshot stream to stable storage and then posts it to the owner. It blocks until the stream
+// ends and is safe to call from any goroutine.
 func (r *Replica) ReceiveSnapshot(from cluster.NodeID, h SnapshotHeader, body io.Reader) error {
 	if err := r.wrongSnapshot(&h); err != nil {
 		return err
@@ -226,10 +220,10 @@ func (r *Replica) ReceiveSnapshot(from cluster.NodeID, h SnapshotHeader, body io
 		header: h,
 		ref:    &wal.SnapshotRef{Term: h.Term, Index: h.Index, Received: true, Meta: meta},
 	}
-	// The time keeps names of an earlier life apart: the log may start with such a file,
-	// and the one that comes now may have to go.
+	// The timestamp makes the name unique across restarts. The log may reference an earlier file with the same index,
+	// which must survive if this one is discarded.
 	name := fmt.Sprintf("p%05d-r%d-%d-received-%d.snap", r.partition, r.id, h.Index, uint64(r.clock.WallMillis())<<8+r.received.Add(1))
-	// It keeps to the sender's rate already: it only must not hold a processor.
+	// The sender already limits the rate, so yielding the CPU is enough.
 	rest := runtime.Gosched
 	if err := r.write(in.ref, name, func(w io.Writer) error { _, err := io.Copy(pacedWriter{w, rest}, body); return err }); err != nil {
 		return err
@@ -244,7 +238,7 @@ func (r *Replica) ReceiveSnapshot(from cluster.NodeID, h SnapshotHeader, body io
 	return nil
 }
 
-// offer steps the snapshot message, now that its state is here.
+// offerSnapshot passes a received snapshot to raft.
 func (r *Replica) offer(from cluster.NodeID, in *incomingSnapshot) {
 	if !r.running() || r.state == cluster.ReplicaRemoved {
 		return
@@ -260,7 +254,7 @@ func (r *Replica) offer(from cluster.NodeID, in *incomingSnapshot) {
 	if r.IsOwing() || r.outdated == "" && r.applied < r.rn.BasicStatus().GetCommit() {
 		r.logger.Info("postponed installing a snapshot: the log is still needed to start a child partition", "index", h.Index)
 		r.removeSnapshot(in.ref)
-		return // the leader finds that out, and sends another
+		return // the leader will send another
 	}
 	if r.isLoading() {
 		r.removeSnapshot(in.ref)
@@ -276,7 +270,7 @@ func (r *Replica) offer(from cluster.NodeID, in *incomingSnapshot) {
 	})
 }
 
-// takeIncoming returns the state of a snapshot that the library has accepted.
+// takeIncoming removes and returns the snapshot that raft has accepted.
 func (r *Replica) takeIncoming(s *raftpb.Snapshot) *incomingSnapshot {
 	index := s.GetMetadata().GetIndex()
 	in := r.incoming[index]
@@ -284,8 +278,8 @@ func (r *Replica) takeIncoming(s *raftpb.Snapshot) *incomingSnapshot {
 	return in
 }
 
-// dropIncoming deletes the snapshots that the library did not take: it asks for
-// one that it accepts in the round in which it was offered.
+// dropIncoming deletes the snapshots that raft ignored. Raft accepts a snapshot in the round in which it is offered, or
+// never.
 func (r *Replica) dropIncoming() {
 	if len(r.incoming) == 0 {
 		return
@@ -312,7 +306,7 @@ func (r *Replica) install(in *incomingSnapshot) {
 		defer r.loadInstalled(in.ref.File)
 	}
 	r.served, r.context.Store = served{}, nil        // they would keep the old state in memory
-	in.store.SetSlots(r.shape.Slots, r.shape.Splits) // nobody else has it yet
+	in.store.SetSlots(r.shape.Slots, r.shape.Splits) // not shared yet, so no lock is needed
 	r.store.Store(in.store)
 	r.applied, r.appliedTerm, r.config, r.reported = h.Index, h.Term, h.Meta.Config, h.Meta.Config
 	r.compact.operations, r.compact.bytes = 0, 0

@@ -8,9 +8,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// snapshotBody is a snapshot of the state as something to read. A coroutine writes
-// the snapshot in step with its reader, so there is no goroutine to wait for. It
-// must be closed.
+// snapshotBody adapts a store snapshot to io.ReadCloser. It runs the writer as a coroutine, so there is no goroutine to
+// wait for. It must be closed.
 type snapshotBody struct {
 	snap *store.Snapshot
 	next func() ([]byte, error, bool)

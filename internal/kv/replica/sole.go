@@ -9,15 +9,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// ForceSoleVoter makes this replica its group's only voter although a quorum is
-// gone. It goes around consensus: whoever asks must know that this replica has
-// every acknowledged write, as each of two voters does (a commit needs both), and
-// that the other voters stay away. Entries that were not known to be committed are
-// kept and will be: their callers were told that the outcome is unknown.
+// ForceSoleVoter makes this replica the only voter of a group that has lost its quorum. It bypasses consensus: the
+// caller must know that this replica has every acknowledged write, as each of two voters does, and that the other
+// voters will not return. Entries not known to be committed are kept and will commit; their callers were told that the
+// outcome is unknown.
 //
-// The new configuration counts as made after the end of the log, so a change that
-// is still in the log no longer fits and is refused. It is on stable storage before
-// the replica campaigns.
+// The new configuration's index is past the end of the log, so any change still in the log is rejected as stale. The
+// configuration is on stable storage before the replica campaigns.
 func (r *Replica) ForceSoleVoter(req *cluster.SoleVoter) error {
 	switch {
 	case !r.running() || r.id != req.ID:
@@ -59,8 +57,7 @@ func (r *Replica) ForceSoleVoter(req *cluster.SoleVoter) error {
 	return nil
 }
 
-// goOnAlone points the log to the new configuration and then starts the group
-// again from it.
+// finishForceSoleVoter records the snapshot with the new configuration in the log and then restarts raft.
 func (r *Replica) goOnAlone(ref *wal.SnapshotRef, config cluster.Config, err error) {
 	if !r.running() {
 		return
@@ -76,7 +73,7 @@ func (r *Replica) goOnAlone(ref *wal.SnapshotRef, config cluster.Config, err err
 				return
 			}
 			r.config, r.reported = config, config
-			r.endDoubt() // what this copy does not have, nobody has
+			r.endDoubt() // no other replica can supply lost entries
 			r.frozen = false
 			r.startAgain()
 		})

@@ -6,17 +6,17 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// A write needs a majority. Under load the other voters are spare: the host may collect their entries for some
-// milliseconds, so that they receive, sync and answer once for several. Those that are needed are the ones that were
-// first to confirm the newest entries. So one that is slow or gone is replaced when the others get what was collected.
+// A write needs only a majority. Under load, the host may delay entries to the remaining voters by a few milliseconds,
+// so that they receive, sync and acknowledge several at once. The majority consists of the voters that acknowledged the
+// latest entries first, so a slow or failed one is replaced as soon as the others receive the delayed entries.
 
-// busyWrites is from how many writes under way a leader is under load.
+// busyWrites is the number of in-flight writes at which a leader counts as under load.
 const busyWrites = 4
 
-// confirmation says up to which entry a follower has the log.
+// followerAck is the highest index that a follower has acknowledged.
 type confirmation struct{ from, index uint64 }
 
-// confirmations are those of this term, one for each follower: the furthest first, and of equal ones the earliest.
+// followerAcks has one element per follower for the current term, ordered by descending index and then by arrival.
 type confirmations []confirmation
 
 func (c *confirmations) note(from, index uint64) {
@@ -34,7 +34,7 @@ func (c *confirmations) note(from, index uint64) {
 	*c = slices.Insert(all, place, confirmation{from, index})
 }
 
-// isSpare tells whether a message has entries for a voter that they can be committed without.
+// isDeferrable reports whether m carries entries to a voter that is not needed to commit them.
 func (r *Replica) isSpare(m *raftpb.Message) bool {
 	if len(m.GetEntries()) == 0 || !r.leading || !r.isSettled() || !r.isBusy() || r.HandingOver() {
 		return false
@@ -48,7 +48,7 @@ func (r *Replica) isSpare(m *raftpb.Message) bool {
 			ahead++
 		}
 	}
-	return false // it is still being looked for where its log ends
+	return false // the follower is still being probed
 }
 
 func (r *Replica) isBusy() bool {

@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// spareAfter submits writes, and returns to whom the last entry may come later.
+// deferredAfter submits writes and returns the voters for which the last entry was deferrable.
 func (s *stand) spareAfter(writes int) []uint64 {
 	for i := range writes {
 		s.spare = nil

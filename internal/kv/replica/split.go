@@ -15,28 +15,29 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// A partition gives the upper half of its slots to a new one by an entry in its log. Where a replica applies it,
-// the node gets a replica of the new partition, with the same ID and half of the state (store.Split). So both
-// halves go on at once, on the same nodes, and copies nothing but what is written later.
+// A split is a log entry that moves the upper half of a partition's slots to a child partition. Each replica that
+// applies it creates a local child replica with the same ID and half of the state (store.Split). Both halves are
+// available immediately, on the same nodes, and data is copied only when it is later modified.
 //
-//   - The leader proposes the entry when no transaction has locked keys, and proposes nothing until it has applied
-//     it. No later leader proposes before it has applied what it found in its log. So behind the entry there is no
-//     write of what went away, and who comes with one is sent away (stay).
-//   - The new partition begins with a first entry in a first term, as every other does, and its replicas have
-//     the same state then. They elect the one on the node that led, without being asked (begin).
-//   - Until the new replica has written its state, the log of the old one has what it began with. So it is not
-//     shortened before that (owing), and after a restart it makes the new replica's state again.
+//   - The leader proposes the entry when no transaction holds locks, and proposes nothing else until it is
+//     applied. A later leader applies its whole log before proposing. So no write to a moved key follows the
+//     entry; such writes are rejected (rejectMisrouted).
+//   - The child starts at entry 1 of term 1 like any partition, with the same state on all replicas. They elect
+//     the replica on the parent leader's node without waiting for a vote request (electInitialLeader).
+//   - Until the child has written a snapshot, its initial state exists on disk only in the parent's log. That log
+//     is retained (pendingChildren), and replaying it after a restart recreates the child's state.
 //
-// A replica that gets a snapshot instead of the entry makes no new one. The coordinator replaces that as a lost copy.
+// A replica that receives a snapshot instead of the entry creates no child. The coordinator replaces the missing
+// replica.
 
-// Shape says what a partition has of the slots.
+// Shape describes a partition's slots and split history.
 type Shape struct {
 	Slots  ring.Range `json:"slots"`
-	Splits int        `json:"splits,omitempty"` // how often it was split
-	Last   uint32     `json:"last,omitempty"`   // into which partition last: none is made twice
+	Splits int        `json:"splits,omitempty"` // number of splits
+	Last   uint32     `json:"last,omitempty"`   // latest child, so that none is created twice
 }
 
-// Offspring is this node's replica of a new partition.
+// Child describes the local replica of a partition created by a split.
 type Offspring struct {
 	Partition uint32
 	ID        uint64
@@ -44,13 +45,13 @@ type Offspring struct {
 	Slots     ring.Range
 	// Parent is the partition that it was split from.
 	Parent uint32
-	Create *wal.Write // begins its log
+	Create *wal.Write // first write of its log
 
 	leader   uint64 // the replica that led the parent
-	voteHold int64  // that of the parent: what the node had promised before it was started may be forgotten
+	voteHold int64  // inherited, since the parent may have granted a lease before a restart
 }
 
-// splitting is a split that this leader makes.
+// pendingSplit is a split that this leader has started.
 type splitting struct {
 	into     uint32
 	proposed bool
@@ -58,11 +59,10 @@ type splitting struct {
 
 func (s *splitting) isProposed() bool { return s != nil && s.proposed }
 
-// splitPatience is how long writes wait at most for those before them to end.
+// splitPauseTimeout bounds how long writes are paused before the split is proposed.
 const splitPatience = time.Second
 
-// Split starts to give half of the slots to a new partition. It returns cluster.ErrNotLeader, ErrConflict or
-// ErrInvalid.
+// Split starts moving half of the slots to a new partition. It returns cluster.ErrNotLeader, ErrConflict or ErrInvalid.
 func (r *Replica) Split(req *cluster.SplitPartition) error {
 	switch {
 	case !r.leading || !r.running() || r.HandingOver():
@@ -86,13 +86,13 @@ func (r *Replica) Split(req *cluster.SplitPartition) error {
 	return nil
 }
 
-// isSettled tells whether the group has voters and nobody else.
+// hasStableConfig reports whether the group has no learners and no membership change in progress.
 func (r *Replica) isSettled() bool {
 	return !r.config.Joint() && len(r.config.Learners) == 0 && r.change == nil && !r.commits.changing
 }
 
-// canSplit tells whether the split can be the next entry: what locks keys must not be before it. What else is on its way
-// to the log may be.
+// canSplit reports whether the split can be the next entry. No locks may be held or in flight; other in-flight writes
+// are harmless.
 func (r *Replica) canSplit() bool {
 	return !r.isSettling() && !r.hasLocks() && (r.alone == nil || r.proposals.unsynced == 0)
 }
@@ -113,10 +113,10 @@ func (r *Replica) proposeSplit(s *splitting) {
 		r.endHold(err)
 		return
 	}
-	r.host.Wake(r) // it has yet to leave
+	r.host.Wake(r) // another Flush must send the entry
 }
 
-// split does what an entry says, on all replicas alike.
+// split applies a split entry. The result is the same on all replicas.
 func (r *Replica) split(s *command.SplitOff, leader, index uint64) {
 	defer r.endSplit()
 	if s.Splits != r.shape.Splits || s.Into <= r.shape.Last || r.config.Joint() || len(r.config.Learners) > 0 || r.shape.Slots.Len() < 2 {
@@ -146,13 +146,14 @@ func (r *Replica) split(s *command.SplitOff, leader, index uint64) {
 	r.host.StartOffspring(&Offspring{Partition: s.Into, ID: r.id, State: half, Slots: upper, Parent: r.partition, Create: w, leader: leader, voteHold: r.voteHold})
 }
 
-// SetPartitions says how many partitions there are.
+// SetPartitions sets the number of partitions in the cluster.
 func (r *Replica) SetPartitions(count uint32) {
 	r.count.Store(count)
 	r.context.Partitions = count
 }
 
-// endSplit lets writes go on after a split, and tells the others of it: the new partition needs them.
+// endSplit resumes writes after a split and sends the commit index at once, because the child needs the followers to
+// apply the split.
 func (r *Replica) endSplit() {
 	if h := r.held; h != nil && h.split != nil {
 		r.endHold(nil)
@@ -163,19 +164,21 @@ func (r *Replica) endSplit() {
 	}
 }
 
-// Settled says that a partition which was split from this one can do without this one's log.
+// ReleaseChild records that a child partition no longer needs this replica's log.
 func (r *Replica) Settled(partition uint32) { delete(r.owing, partition) }
 
-// IsOwing tells whether another partition begins with what this one's log has. The owner calls it.
+// HasPendingChildren reports whether a child partition still needs this replica's log for its initial state. Only the
+// owner calls it.
 func (r *Replica) IsOwing() bool { return len(r.owing) > 0 }
 
-// IsStored tells whether the log has a snapshot of the replica's own. Any goroutine may call it.
+// HasSnapshotFile reports whether the log references a snapshot file for this replica. It is safe to call from any
+// goroutine.
 func (r *Replica) IsStored() bool {
 	s := r.log.Snapshot()
 	return s != nil && s.File != ""
 }
 
-// stay returns the calls of a batch that are for this partition, in its memory. The others go back.
+// rejectMisrouted rejects the writes whose keys have moved to another partition and returns the rest, reusing batch.
 func (r *Replica) stay(batch []*Request) []*Request {
 	st := r.store.Load()
 	st.RLock()
@@ -196,14 +199,14 @@ func (r *Replica) stay(batch []*Request) []*Request {
 	return kept
 }
 
-// sendAway gives back a call that is for another partition since this one was split.
+// returnMisrouted rejects a request whose keys moved in a split.
 func (r *Replica) sendAway(c *Request) {
 	if c.Call.Spec.Flags&command.Inner == 0 {
 		r.host.Finish(c, NotExecuted)
 		return
 	}
 	c.Call.Out.Reset()
-	c.Call.Out.Error(command.ErrHeld) // who leads the transaction begins anew
+	c.Call.Out.Error(command.ErrHeld) // the transaction's coordinator starts over
 	r.host.Finish(c, Done)
 }
 
@@ -223,13 +226,14 @@ func createOffspring(partition uint32, id uint64, config cluster.Config, slots r
 	}, nil
 }
 
-// Origin says which entry has made a partition.
+// Origin identifies the split entry that created a partition.
 type Origin struct {
 	Partition uint32 `json:"partition"`
 	Index     uint64 `json:"index"`
 }
 
-// SplitFrom returns the entry with whose state a replica begins, or nil if the log has a state of its own.
+// SplitFrom returns the split entry that provides a replica's initial state, or nil if the replica does not depend on
+// one.
 func SplitFrom(rec *wal.Replica) *Origin {
 	var c created
 	if rec.Snapshot == nil || rec.Snapshot.File != "" || json.Unmarshal(rec.Create, &c) != nil {
@@ -238,8 +242,9 @@ func SplitFrom(rec *wal.Replica) *Origin {
 	return c.SplitFrom
 }
 
-// begin has a new partition elect the replica on the node that led its parent, in the first round: that one stands for
-// election, and the others vote as if it had asked them, which it does before they may be there.
+// electInitialLeader makes a child partition elect the replica on the parent leader's node in its first round. That
+// replica campaigns, and the others vote as if they had received its request, which may have been sent before they
+// existed.
 func (r *Replica) begin(p *Offspring) {
 	r.voteHold = p.voteHold
 	if r.id == p.leader {

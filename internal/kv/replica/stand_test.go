@@ -17,30 +17,30 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// stand is a replica with nothing around it but the test, which is its host: it
-// decides when the log syncs and what comes from the other voters, 2 and 3.
+// harness runs a single replica and acts as its Host. The test controls when the log syncs and what voters 2 and 3
+// send.
 type stand struct {
 	t     *testing.T
 	r     *Replica
 	fs    *crashfs.FS
 	log   *wal.Log
-	work  func() time.Duration // of the log
+	work  func() time.Duration // runs the log's pending I/O
 	clock *handClock
 
-	sent     []*raftpb.Message // since the last look
-	spare    []uint64          // who was sent entries that may wait
+	sent     []*raftpb.Message // since the last take
+	spare    []uint64          // recipients of deferrable entries
 	posted   []func()
 	finished map[*Request]Outcome
 
-	compacting, ended int // compactions of others under way, and those that this replica ended
+	compacting, ended int // other replicas' running compactions; calls of EndCompaction
 
-	mayRefuse bool // the replica may find that it cannot go on
+	mayRefuse bool // quarantine does not fail the test
 }
 
-// newStand starts voter 1 of three on an empty log.
+// newHarness starts voter 1 of three on an empty log.
 func newStand(t *testing.T) *stand { return newStandOf(t, abc().Voters) }
 
-// newStandOf starts voter 1 of some on an empty log.
+// newHarnessWithVoters starts voter 1 of the given voters on an empty log.
 func newStandOf(t *testing.T, voters []cluster.Replica) *stand {
 	s := &stand{t: t, fs: crashfs.New(), clock: &handClock{}, finished: map[*Request]Outcome{}}
 	s.clock.moveTo(time.Hour)
@@ -72,14 +72,14 @@ func (s *stand) start(found *wal.Replica) {
 	require.NoError(s.t, err)
 }
 
-// crash ends the replica without a word and starts it on what is on stable storage.
+// crash simulates a power loss and restarts the replica from stable storage.
 func (s *stand) crash() {
 	s.fs = s.fs.Crash(0, 0)
 	s.sent, s.posted = nil, nil
 	s.start(s.openLog().Replicas[0])
 }
 
-// round lets the replica act until nothing is left to do but what the log has to say.
+// round runs the replica until it is idle or waiting for the log.
 func (s *stand) round() {
 	for {
 		s.r.Flush()
@@ -97,14 +97,14 @@ func (s *stand) round() {
 	}
 }
 
-// sync makes the log durable and lets the replica act on it.
+// sync syncs the log and runs the completions.
 func (s *stand) sync() {
 	s.round()
 	s.work()
 	s.round()
 }
 
-// step hands the replica a message from a voter, and lets it act.
+// step delivers a message from a voter and runs a round.
 func (s *stand) step(from uint64, m *raftpb.Message) {
 	s.stepStamped(from, Message{Raft: m})
 }
@@ -115,7 +115,7 @@ func (s *stand) stepStamped(from uint64, m Message) {
 	s.round()
 }
 
-// take returns what was sent since it was called last, of one type.
+// take clears the sent messages and returns those of the given type.
 func (s *stand) take(typ raftpb.MessageType) []*raftpb.Message {
 	var out []*raftpb.Message
 	for _, m := range s.sent {
@@ -153,16 +153,16 @@ func (s *stand) elect() (term uint64) {
 	return term
 }
 
-// confirm lets a voter say that it has all entries.
+// ack delivers a voter's acknowledgement of all entries.
 func (s *stand) confirm(voter uint64) {
 	s.step(voter, &raftpb.Message{Type: raftpb.MsgAppResp.Enum(), Term: new(s.r.raftTerm), Index: new(s.r.log.LastIndex())})
 	s.sync()
 }
 
-// submit queues a write that waits for a second at most.
+// submit queues a command with a deadline of one second.
 func (s *stand) submit(args ...string) *Request { return s.submitSent(nil, args...) }
 
-// submitSent is submit for a write that another node has sent.
+// submitForwarded is like submit, for a forwarded write.
 func (s *stand) submitSent(sent *Sent, args ...string) *Request {
 	raw := make([][]byte, len(args))
 	for i, a := range args {
@@ -176,7 +176,7 @@ func (s *stand) submitSent(sent *Sent, args ...string) *Request {
 	return c
 }
 
-// requireOutcome fails unless the request came back so.
+// requireOutcome fails unless the request finished with the given outcome.
 func (s *stand) requireOutcome(want Outcome, c *Request) {
 	s.t.Helper()
 	got, done := s.finished[c]
@@ -189,7 +189,7 @@ func (s *stand) requireOpen(c *Request) {
 	require.NotContains(s.t, s.finished, c, "%q is finished", c.Call.Args)
 }
 
-// read returns what the replica holds, as of a time in milliseconds.
+// read runs a read against the replica's store at time now, in Unix milliseconds.
 func (s *stand) read(now int64, args ...string) string {
 	raw := make([][]byte, len(args))
 	for i, a := range args {
@@ -247,7 +247,6 @@ func (s *stand) LeadershipChanged(*Replica) {}
 // Changed implements Host.
 func (s *stand) Changed(*Replica) {}
 
-// Lost implements Host.
 func (s *stand) StartOffspring(*Offspring) {}
 func (s *stand) Stored(*Replica)           {}
 func (s *stand) Lost(cluster.NodeID) bool  { return false }

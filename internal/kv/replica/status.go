@@ -83,16 +83,15 @@ func (r *Replica) role(s raft.StateType) cluster.Role {
 	}
 }
 
-// progress is the leader's view of its group, sorted by replica ID. The library's
-// own CheckQuorum makes a leader without a quorum step down, so a leader's view is
-// never older than an election timeout.
+// progress returns the leader's view of its group, sorted by replica ID. CheckQuorum makes a leader without a quorum
+// step down, so the view is never older than an election timeout.
 func (r *Replica) progress() []cluster.Progress {
 	var out []cluster.Progress
 	since := r.clock.Monotonic() - int64(r.timing.ElectionTicks)*r.timing.Tick.Nanoseconds()
 	r.rn.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
 		answered, ok := r.acked[id]
 		if id == r.id {
-			p.Match = max(p.Match, r.applied) // the library may not know; see alone.go
+			p.Match = max(p.Match, r.applied) // raft's value is stale on the fast path
 		}
 		out = append(out, cluster.Progress{
 			ID:       id,

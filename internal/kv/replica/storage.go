@@ -10,11 +10,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// storage shows the library the stable part of the log. The library calls it on
-// the owner's goroutine only.
+// storage implements raft.Storage on the replica's log. It is used only on the owner's goroutine.
 type storage struct {
 	r    *Replica
-	hard *raftpb.HardState // as found at the start
+	hard *raftpb.HardState // initial state
 }
 
 var _ raft.Storage = (*storage)(nil)
@@ -45,8 +44,8 @@ func (s *storage) LastIndex() (uint64, error) { return s.r.log.LastIndex(), nil 
 // FirstIndex implements raft.Storage.
 func (s *storage) FirstIndex() (uint64, error) { return s.r.log.FirstIndex(), nil }
 
-// Snapshot implements raft.Storage. The library only needs to know which state a
-// snapshot would carry: the applied one, which is taken when the message leaves.
+// Snapshot implements raft.Storage. It returns only metadata for the applied state; the data is captured when the
+// message is sent.
 func (s *storage) Snapshot() (*raftpb.Snapshot, error) {
 	return s.r.snapshotMetadata(), nil
 }
@@ -60,15 +59,13 @@ func (s *storage) translate(err error) error {
 	case errors.Is(err, wal.ErrUnavailable):
 		return raft.ErrUnavailable
 	}
-	// The library panics on any other error, and so should we end: the log
-	// cannot be read. Give it the error that makes it wait instead, and let the
-	// host take this replica out.
+	// The log is unreadable. Raft would panic on this error, so quarantine the replica and return an error that makes
+	// raft wait.
 	s.r.refuse(fmt.Errorf("read the log: %w", err))
 	return raft.ErrUnavailable
 }
 
-// raftEntries makes the library's form of log entries. All of one call share
-// three allocations.
+// raftEntries converts log entries to raft entries, with a constant number of allocations.
 func raftEntries(es []wal.Entry) []*raftpb.Entry {
 	type slab struct {
 		entry       raftpb.Entry
@@ -86,7 +83,7 @@ func raftEntries(es []wal.Entry) []*raftpb.Entry {
 	return out
 }
 
-// walEntries makes the log's form of the library's entries.
+// walEntries converts raft entries to log entries.
 func walEntries(es []*raftpb.Entry) []wal.Entry {
 	out := make([]wal.Entry, len(es))
 	for i, e := range es {

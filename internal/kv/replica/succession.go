@@ -7,40 +7,37 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// turnTicks is for how many ticks a voter stands for election in its turn. The others
-// may have heard the leader a little later than it, and refuse until their promise has
-// run out as well.
+// turnTicks is the length of each voter's turn to campaign. It spans several ticks because the other voters may have
+// heard from the leader slightly later, and refuse to vote until their leases expire too.
 const turnTicks = 3
 
-// succession replaces a leader to which the connection broke as soon as the voters'
-// promise to it has run out: a process that died is replaced sooner than one that is
-// only slow. The voters take turns, so that they do not split the vote; but one that
-// hears somebody stand whose log is shorter than its own does not wait for its turn,
-// for only itself can win. When a new term has begun, or all have had their turns, the
-// election timeout sees to the rest.
+// fastFailover replaces a leader whose connection broke as soon as its lease expires, so that a crashed leader is
+// replaced sooner than a slow one. Voters campaign in turns to avoid split votes. A voter that sees a candidate with a
+// less up-to-date log campaigns out of turn, since that candidate cannot get its vote. Once a new term starts or all
+// turns have passed, the regular election timeout applies.
 type succession struct {
-	heard    uint64 // when the leader was last heard, in ticks
-	promised uint64 // for how many ticks from then on nobody else gets a vote
-	lost     uint64 // the leader to which the connection broke since; 0 for none
-	term     uint64 // that was then
-	ahead    bool   // of a log that somebody stood with
+	heard    uint64 // tick of the last message from the leader
+	promised uint64 // no votes for this long after heardAt
+	lost     uint64 // leader whose connection has since broken, or 0
+	term     uint64 // term in which it broke
+	ahead    bool   // the local log is ahead of a candidate's
 }
 
-// heardLeader notes that the leader of this term or a later one lives.
+// heardLeader records a message from the leader of the current or a later term.
 func (r *Replica) heardLeader(term uint64) {
 	if term >= r.raftTerm {
 		r.succession = succession{heard: r.ticks, promised: r.promisedTicks(term)}
 	}
 }
 
-// leaderUnreachable notes that the connection to a node broke, if the leader is there.
+// leaderUnreachable starts fast failover if the leader is on node.
 func (r *Replica) leaderUnreachable(node cluster.NodeID) {
 	if r.raftLeader != 0 && nodeOf(&r.config, r.raftLeader) == node {
 		r.succession.lost, r.succession.term = r.raftLeader, r.raftTerm
 	}
 }
 
-// heardCandidate notes with what log another voter would like to stand for election.
+// heardCandidate campaigns out of turn if a pre-vote request shows that the candidate's log is behind.
 func (r *Replica) heardCandidate(m *raftpb.Message) {
 	if r.succession.lost == 0 {
 		return
@@ -53,7 +50,7 @@ func (r *Replica) heardCandidate(m *raftpb.Message) {
 	}
 }
 
-// succeed stands for election if it is time to replace a lost leader.
+// maybeCampaignEarly campaigns if the lost leader's lease has expired and it is this voter's turn.
 func (r *Replica) succeed() {
 	s := &r.succession
 	promise := s.promised + 1
@@ -65,11 +62,11 @@ func (r *Replica) succeed() {
 	if waited >= 2*turns*turnTicks || !s.ahead && waited/turnTicks%turns != turn {
 		return
 	}
-	_ = r.rn.Campaign() // if it may not now, the election timeout sees to it
+	_ = r.rn.Campaign() // on failure, the election timeout retries
 }
 
-// tickLibrary lets time pass for the library, but not while voters take their turns: its
-// election timeout would come between them, and two that stand at once split the vote.
+// tickRaft ticks raft, except while voters take turns: its election timeout could start a second campaign and split the
+// vote.
 func (r *Replica) tickLibrary() {
 	if s := &r.succession; s.lost != 0 && s.term == r.raftTerm && !r.leading {
 		_, turns := r.turn()
@@ -84,8 +81,7 @@ func (r *Replica) tickLibrary() {
 	r.rn.Tick()
 }
 
-// turn returns this voter's place among those that the lost leader leaves, and their
-// number.
+// campaignTurn returns this voter's rank among the voters other than the lost leader, and their number.
 func (r *Replica) turn() (turn, turns uint64) {
 	for _, v := range r.config.Voters {
 		if v.ID == r.succession.lost {

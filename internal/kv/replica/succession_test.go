@@ -8,10 +8,10 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// follow lets voter 2 lead in term 5, with one entry, and then its connection break.
+// followLostLeader makes voter 2 the leader of term 5 with one entry, and then breaks its connection.
 func follow(t *testing.T) *stand { return followWho(t, DefaultTiming().promise()) }
 
-// followWho follows a leader who counts on voters for so long.
+// followWithLease is like followLostLeader, for a leader that advertises the given lease duration.
 func followWho(t *testing.T, counts time.Duration) *stand {
 	s := newStand(t)
 	s.step(2, entriesOf(5, initialIndex, initialTerm, batch(2, 1, 1000, "SET", "k", "v")))
@@ -22,7 +22,7 @@ func followWho(t *testing.T, counts time.Duration) *stand {
 	return s
 }
 
-// ticks lets time pass and returns in which ticks the voter stood for election.
+// ticks advances n ticks and returns those in which the voter campaigned.
 func (s *stand) ticks(n int) (stood []int) {
 	for i := range n {
 		s.r.Tick()
@@ -34,22 +34,21 @@ func (s *stand) ticks(n int) (stood []int) {
 	return stood
 }
 
-// promised is for how many ticks nobody stands.
+// leaseTicks returns the number of ticks during which no voter campaigns.
 func promised(s *stand) int { return s.r.timing.PromiseTicks }
 
 func shorterLog() *raftpb.Message {
 	return &raftpb.Message{Type: raftpb.MsgPreVote.Enum(), Term: new(uint64(6)), Index: new(uint64(initialIndex)), LogTerm: new(uint64(initialTerm))}
 }
 
-// TestALostLeaderIsReplacedWhenThePromiseToItHasRunOut: voter 1 stands first, and
-// again, because voter 3 may have heard the leader a little later.
+// Voter 1 campaigns first, and repeatedly, because voter 3 may have heard from the leader slightly later.
 func TestALostLeaderIsReplacedWhenThePromiseToItHasRunOut(t *testing.T) {
 	s := follow(t)
 	require.Empty(t, s.ticks(promised(s)))
 	require.Equal(t, []int{1, 2, 3}, s.ticks(turnTicks))
 }
 
-// TestWhoseLogIsLongerStandsOutOfTurn: whoever stands with a shorter one cannot win.
+// A candidate with a shorter log cannot get this voter's vote.
 func TestWhoseLogIsLongerStandsOutOfTurn(t *testing.T) {
 	s := follow(t)
 	require.Empty(t, s.ticks(promised(s)), "the promise holds")
@@ -68,18 +67,17 @@ func TestALeaderThatIsHeardAgainIsNotReplaced(t *testing.T) {
 	require.Empty(t, s.ticks(promised(s)+1))
 }
 
-// TestVotersTakeTurns: when voter 1 had its turn the next ticks are voter 3's, and the
-// library's election timeout does not come between.
+// After voter 1's turn the next ticks belong to voter 3, and raft's election timeout must not interfere.
 func TestVotersTakeTurns(t *testing.T) {
-	for range 50 { // the timeout is drawn
+	for range 50 { // the election timeout is random
 		s := follow(t)
 		require.Empty(t, s.ticks(promised(s)))
 		require.Equal(t, []int{1, 2, 3}, s.ticks(2*turnTicks))
 	}
 }
 
-// helps tells whether the voter would help voter 3, whose log is as good as its own, to
-// replace the leader of a term.
+// wouldVote reports whether the voter would support voter 3, whose log is as up to date as its own, against the leader
+// of a term.
 func (s *stand) helps(leader uint64) bool {
 	last := s.r.log.LastIndex()
 	s.step(3, &raftpb.Message{Type: raftpb.MsgPreVote.Enum(), Term: new(leader + 1), Index: new(last), LogTerm: new(leader)})
@@ -88,8 +86,7 @@ func (s *stand) helps(leader uint64) bool {
 	return len(answers) == 1 && !answers[0].GetReject()
 }
 
-// TestAVoterKeepsItsPromiseAndNoLonger: what leases rest on, and how soon a leader whose
-// process died is replaced.
+// The lease period bounds both how long leases are safe and how soon a crashed leader is replaced.
 func TestAVoterKeepsItsPromiseAndNoLonger(t *testing.T) {
 	s := followWho(t, DefaultTiming().promise())
 	require.Empty(t, s.ticks(promised(s)-1))
@@ -98,15 +95,14 @@ func TestAVoterKeepsItsPromiseAndNoLonger(t *testing.T) {
 	require.True(t, s.helps(5))
 }
 
-// TestALeaderOfAnEarlierBuildIsPromisedWhatItCountsOn: it does not say so, and it is
-// the whole election timeout.
+// An older leader advertises no lease duration and relies on the full election timeout.
 func TestALeaderOfAnEarlierBuildIsPromisedWhatItCountsOn(t *testing.T) {
 	s := followWho(t, 0)
 	require.Empty(t, s.ticks(s.r.timing.ElectionTicks-1))
 	require.False(t, s.helps(5))
 }
 
-// TestALeaderHelpsNobodyToReplaceIt: who lost the connection to it asks it as well.
+// A voter that lost its connection to the leader sends it vote requests too.
 func TestALeaderHelpsNobodyToReplaceIt(t *testing.T) {
 	s := newStand(t)
 	term := s.lead()

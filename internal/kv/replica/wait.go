@@ -8,52 +8,50 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// Wait is what a call has that may wait for elements, such as BLPOP. The node of its client
-// makes it, and asks one leader after the other with it until there is a reply.
+// Wait is the state of a blocking command such as BLPOP. The client's node creates it and submits it to successive
+// leaders until there is a reply.
 type Wait struct {
-	// ID is the call's own in the cluster, however often and whomever it asks.
+	// ID identifies the command in the cluster and is the same for all retries.
 	ID uint64
-	// Began is when the client began to wait, in milliseconds since the Unix epoch. Who has
-	// waited longest is served first.
+	// Start is when the client started waiting, in Unix milliseconds. The oldest waiter is served first.
 	Began int64
-	// Until is when its time is over, on the monotonic clock; math.MaxInt64: never.
+	// Until is the monotonic time at which the command times out, or math.MaxInt64 for never.
 	Until int64
-	// Waited: it has found nothing before. Now another type of key does not end the wait.
+	// Waited is set once the command has blocked. From then on, a key of the wrong type does not end the wait.
 	Waited bool
-	// Since is up to which revision of the partition it certainly got nothing.
+	// Since is a revision of the partition up to which the command is known not to have been served.
 	Since uint64
-	// Lost: a leader did not say what became of it after Since.
+	// Lost is set if a leader failed after Since without reporting the outcome.
 	Lost bool
 
 	ended atomic.Bool
 
-	// Of the leader's replica.
+	// The remaining fields belong to the leader's replica.
 
-	keys  [][]byte // that it waits for
-	lines []*line  // of the keys
+	keys  [][]byte // awaited keys
+	lines []*line  // one for each key
 	state waitState
-	tried uint64 // when it last tried, in turns of the waiters
-	told  bool   // the host knows that it waits
+	tried uint64 // waiters.clock at the last attempt
+	told  bool   // the host was told Waiting
 }
 
-// waitState is what a call is about at the leader.
+// waitState is the state of a blocking command at the leader.
 type waitState uint8
 
 const (
-	elsewhere waitState = iota // not known here
-	resting                    // until one of its keys is fed
-	due                        // to try with the next batch
-	trying                     // in the log, or on the way there
+	elsewhere waitState = iota // not known to this replica
+	resting                    // until one of its keys is signaled
+	due                        // to be retried in the next batch
+	trying                     // proposed and not yet applied
 )
 
-// End ends the time of a wait. Any goroutine may call it.
+// End makes the wait time out now. It is safe to call from any goroutine.
 func (w *Wait) End() { w.ended.Store(true) }
 
-// IsOver tells whether its time is over at a monotonic time.
+// IsExpired reports whether the wait has timed out at the monotonic time now.
 func (w *Wait) IsOver(now int64) bool { return w.ended.Load() || now >= w.Until }
 
-// Left returns how many milliseconds are left at a monotonic time, rounded up, or -1 for a wait
-// without an end.
+// Remaining returns the milliseconds left at the monotonic time now, rounded up, or -1 if there is no timeout.
 func (w *Wait) Left(now int64) int64 {
 	switch {
 	case w.IsOver(now):
@@ -64,7 +62,7 @@ func (w *Wait) Left(now int64) int64 {
 	return (w.Until - now + 999_999) / 1e6
 }
 
-// logged returns the command as the log has it.
+// logArgs returns the command in the form in which it is logged.
 func (r *Request) logged() [][]byte {
 	if r.Wait == nil || r.Call.Spec.Flags&command.Internal != 0 {
 		return r.Call.Args
@@ -72,12 +70,12 @@ func (r *Request) logged() [][]byte {
 	return command.TakeArgs(r.Wait.ID, r.Call)
 }
 
-// earlier orders calls by who is served first.
+// compareWaiters orders blocking commands by priority, oldest first.
 func earlier(a, b *Request) int {
 	return cmp.Or(cmp.Compare(a.Wait.Began, b.Wait.Began), cmp.Compare(a.Wait.ID, b.Wait.ID))
 }
 
-// awaited returns the keys that a call waits for. Those that it only adds to are none.
+// awaitedKeys returns the keys that a command blocks on, which excludes destination keys.
 func awaited(c *command.Call) (keys [][]byte) {
 	for _, k := range c.Spec.KeyArgs(c.Args) {
 		if k.Flags&(command.KeyDelete|command.KeyRO) != 0 {
@@ -87,10 +85,10 @@ func awaited(c *command.Call) (keys [][]byte) {
 	return keys
 }
 
-// manyElements is how many calls try at once after a write that may add any number of elements.
+// maxWakeups is how many waiters are retried after a write that may add any number of elements.
 const manyElements = 64
 
-// feeds calls f for each key to which a write may add elements, with how many that are at most.
+// forEachPushedKey calls f for each key to which a write may add elements, with an upper bound on their number.
 func feeds(c *command.Call, f func(key []byte, most int)) {
 	keys := c.Spec.KeyArgs(c.Args)
 	for _, k := range keys {

@@ -9,55 +9,53 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/types/streams"
 )
 
-// Calls that wait for elements wait at the leader of their partition, which sees every write.
-// One that may add elements to a key is followed, in the same batch, by those who wait for them,
-// and nobody comes in between:
+// Blocking commands wait at the partition's leader, which sees every write. A write that may add elements to a key is
+// immediately followed, in the same batch, by the commands blocked on that key:
 //
 //	batch  RPUSH jobs a b
-//	       RINGKV.TAKE 7 BLPOP jobs 0      who waits longest
+//	       RINGKV.TAKE 7 BLPOP jobs 0      the oldest waiter
 //	       RINGKV.TAKE 9 BLPOP jobs 5      the next one
 //
-// They take elements as every write does, through the log, so an element is handed out once. Who
-// finds nothing after all replies null there, and goes on waiting. A leader that ceases to lead
-// gives all of them back to the nodes of their clients, which ask the next one.
+// Waiters pop through the log like any write, so each element is delivered once. A waiter that finds nothing gets a
+// null reply internally and stays blocked. A leader that steps down returns all waiters to their clients' nodes, which
+// retry with the next leader.
 //
-// What is in a stream goes to each group of consumers, so those of one group wait in a line of their own.
-// They also hear it when their group is gone, or the key is something else: so the changes of each batch
-// are looked at, whatever made them (see serveChanged).
+// Stream entries go to every consumer group, so each group has its own queue. These waiters must also wake when their
+// group is deleted or the key changes type, so the changes of every batch are inspected (see serveChanged).
 //
-// When a leader has changed, those who wait do not come to the next one in the order in which they began. So it lets
-// them gather for a moment before it hands out what was added since then.
+// After a leader change, waiters arrive in arbitrary order. The new leader therefore allows a short grace period before
+// it hands out newly added elements.
 //
-// Nothing is missed: who finds nothing tries again if a key was fed meanwhile, and who was served
-// has the next one try if there is more.
+// No wakeup is lost: a waiter that finds nothing retries if a key was signaled meanwhile, and a served waiter wakes the
+// next one if elements remain.
 
-// waiters are the calls that wait at the leader.
+// waiters holds the blocking commands at the leader.
 type waiters struct {
-	all  []*Request // in the order in which they are served
+	all  []*Request // in priority order
 	keys map[string]*line
 	byID map[uint64]*Request
-	due  []*Request // a part of all that may have changed its mind
-	turn uint64     // counts tries and feedings
-	soon int64      // no time is over before, on the monotonic clock
-	// offered are keys with something that somebody was told of who has not taken it yet: since the
-	// last tick, and in the one before.
+	due  []*Request // to retry; some may have changed state since
+	turn uint64     // logical time of attempts and signals
+	soon int64      // no waiter times out before this monotonic time
+	// offered and overdue are keys with elements that a waiter was notified of but may not have popped yet, from the
+	// current and the previous tick respectively.
 	offered, overdue [][]byte
-	grouped          int // how many wait for a group
-	// fed are keys to which scripts have added something that they may not have named before.
+	grouped          int // number of consumer group reads
+	// signaled are keys, possibly undeclared, to which scripts have added elements.
 	fed       [][]byte
 	gathering gathering
 }
 
-// line is those that wait for a key.
+// waitQueue holds the commands blocked on one key.
 type line struct {
-	calls []*Request // in the order in which they are served
-	fed   uint64     // when the key last got elements, perhaps, in turns
-	// groups are the lines of those that wait for their group, of which this is the name.
+	calls []*Request // in priority order
+	fed   uint64     // waiters.clock when the key last may have received elements
+	// groups has a subqueue for each consumer group. In a subqueue, group is the group's name.
 	groups []*line
 	group  string
 }
 
-// of returns the line in which a call waits for a key, and makes it if there is none.
+// queueFor returns the queue in which c waits for key, creating it if necessary.
 func (ws *waiters) of(c *Request, key []byte) *line {
 	l := ws.keys[string(key)]
 	if l == nil {
@@ -75,7 +73,7 @@ func (ws *waiters) of(c *Request, key []byte) *line {
 	return l.groups[i]
 }
 
-// tidy forgets the lines of a key in which nobody waits.
+// pruneQueues deletes the empty queues of a key.
 func (ws *waiters) tidy(key []byte) {
 	l := ws.keys[string(key)]
 	if l == nil {
@@ -87,7 +85,7 @@ func (ws *waiters) tidy(key []byte) {
 	}
 }
 
-// inGroup tells whether a call waits for entries of a stream that its group has not got.
+// isGroupRead reports whether c waits for stream entries on behalf of a consumer group.
 func inGroup(c *Request) bool { return c.Call.Spec.Awaits == store.Stream }
 
 func insert(calls []*Request, c *Request) []*Request {
@@ -137,14 +135,13 @@ func (ws *waiters) remove(c *Request) {
 	}
 }
 
-// try has a call try again with the next batch.
+// markReady schedules c for a retry in the next batch.
 func (ws *waiters) try(c *Request) {
 	c.Wait.state = due
 	ws.due = append(ws.due, c)
 }
 
-// keep has the calls of a batch that did not get into the log try again, and returns those that
-// do not wait here.
+// retryWaiters reschedules the blocking commands of a batch that was dropped, and returns the other calls.
 func (ws *waiters) keep(calls []*Request) []*Request {
 	return slices.DeleteFunc(calls, func(c *Request) bool {
 		if c.Wait != nil {
@@ -154,17 +151,17 @@ func (ws *waiters) keep(calls []*Request) []*Request {
 	})
 }
 
-// wasFed tells whether a call has to try again, because a key was fed since it last did.
+// wasSignaled reports whether one of c's keys was signaled since its last attempt.
 func (ws *waiters) wasFed(c *Request) bool {
 	return slices.ContainsFunc(c.Wait.lines, func(l *line) bool { return l.fed > c.Wait.tried })
 }
 
-// receive takes a call that may wait, and tells whether it has to try. first says that nothing
-// is in the batch before it.
+// registerWaiter adds a blocking command and reports whether it must be proposed. first is true if nothing precedes it
+// in the batch.
 func (r *Replica) receive(c *Request, first bool) (try bool) {
 	w, ws := c.Wait, &r.waiters
 	if before := ws.byID[w.ID]; before != nil {
-		// Its node has asked again: the connection broke. Who asked last hears of it.
+		// The node has resent the command after a broken connection. Reply to the latest request.
 		before.Origin, before.Deadline, before.Wait.Until, before.Wait.told = c.Origin, c.Deadline, w.Until, false
 		if before.Wait.state == resting {
 			r.rest(before)
@@ -187,13 +184,13 @@ func (r *Replica) receive(c *Request, first bool) (try bool) {
 	return !r.mayOvertake(c) && r.tries(c, first)
 }
 
-// tries tells whether a call that has come has to try. If it need not, it rests, or is answered.
+// needsAttempt reports whether a new blocking command must be proposed. If not, it blocks or times out the command.
 func (r *Replica) tries(c *Request, first bool) bool {
 	w := c.Wait
 	if inGroup(c) && !w.Waited && c.Call.Spec.Flags&command.Internal == 0 {
-		return true // the group notes that the consumer has asked
+		return true // the group must record the consumer
 	}
-	// What is still on its way may bring something, and come before it.
+	// An in-flight write that precedes the command may add elements.
 	if !first || !r.settled() || r.stocked(c) {
 		return true
 	}
@@ -204,12 +201,12 @@ func (r *Replica) tries(c *Request, first bool) bool {
 	return !r.dismiss(c)
 }
 
-// settled tells whether all that is in the log, or on its way there, is applied.
+// allApplied reports whether every logged or proposed entry has been applied.
 func (r *Replica) settled() bool {
 	return len(r.proposals.pending) == 0 && r.proposals.unsynced == 0 && r.applied == r.log.LastIndex()
 }
 
-// tookBefore returns what an earlier leader served a call with, if that is remembered.
+// cachedWaitReply returns the cached reply if an earlier leader served c.
 func (r *Replica) tookBefore(c *Request) (was recalled, found bool) {
 	if c.Wait.Lost {
 		was, found = r.recollection.find(c.Wait.ID)
@@ -217,11 +214,11 @@ func (r *Replica) tookBefore(c *Request) (was recalled, found bool) {
 	return was, found && len(was.reply) > 0
 }
 
-// gotNothing tells whether it is certain that an earlier leader served a call with nothing.
+// knownUnserved reports whether it is certain that no earlier leader popped an element for c.
 func (r *Replica) gotNothing(c *Request) bool {
 	w, st := c.Wait, r.store.Load()
 	if c.Call.Spec.Flags&command.Internal != 0 {
-		return true // it never takes anything
+		return true // it never pops
 	}
 	st.RLock()
 	defer st.RUnlock()
@@ -233,8 +230,8 @@ func (r *Replica) gotNothing(c *Request) bool {
 		!slices.ContainsFunc(awaited(c.Call), func(key []byte) bool { return st.SetSince(key, w.Since) })
 }
 
-// stocked tells whether a call would find something, be it a key of another type when it has just
-// come.
+// hasDataFor reports whether c would return a result. Before c has blocked, that includes the error for a key of the
+// wrong type.
 func (r *Replica) stocked(c *Request) bool {
 	if inGroup(c) {
 		return r.supply(c) > 0
@@ -248,7 +245,7 @@ func (r *Replica) stocked(c *Request) bool {
 	})
 }
 
-// supply returns about how many calls like one of a group would get something, be it an error.
+// groupSupply estimates how many group reads like c would return a result or an error.
 func (r *Replica) supply(c *Request) int {
 	st := r.store.Load()
 	st.RLock()
@@ -256,7 +253,7 @@ func (r *Replica) supply(c *Request) int {
 	return streams.Supply(&command.Context{Store: st, Now: r.now()}, c.Call.Args)
 }
 
-// rest has a call wait that found nothing, and tells the host.
+// block marks c as blocked and notifies the host once.
 func (r *Replica) rest(c *Request) {
 	w := c.Wait
 	w.state = resting
@@ -272,7 +269,7 @@ func (r *Replica) rest(c *Request) {
 	r.host.Finish(c, Waiting)
 }
 
-// finish gives a call back to the host, unless it goes on waiting.
+// finish reports c's outcome to the host, unless c is a blocking command that keeps waiting.
 func (r *Replica) finish(c *Request, o Outcome) {
 	w := c.Wait
 	if w == nil {
@@ -286,7 +283,7 @@ func (r *Replica) finish(c *Request, o Outcome) {
 		case w.IsOver(r.clock.Monotonic()):
 			c.Call.Out.Reset()
 			c.Call.Out.NullArray()
-		case !here: // this replica does not lead any more
+		case !here: // no longer the leader
 			o = NotExecuted
 		case ws.gathering.on:
 			w.state = due
@@ -307,15 +304,15 @@ func (r *Replica) finish(c *Request, o Outcome) {
 	r.host.Finish(c, o)
 }
 
-// foundNothing tells whether a call that was executed has got nothing. When the type of a key has
-// changed while it waited, it goes on, as if the key was not there.
+// foundNothing reports whether an executed blocking command had no result. A key that changed type while the command
+// was blocked counts as missing.
 func (r *Replica) foundNothing(c *Request) bool {
 	out := &c.Call.Out
 	return out.IsNull() || c.Wait.Waited && string(out.Buf) == "-"+command.ErrWrongType+"\r\n" && !r.stocked(c)
 }
 
-// dismiss ends a call whose time is over and for which there is nothing. It returns false if this
-// replica cannot know that alone: then the log has to say it.
+// timeOutLocally sends the null reply to an expired waiter. It returns false if there is data or no valid lease, in
+// which case the command must go through the log.
 func (r *Replica) dismiss(c *Request) bool {
 	monotonic, wall := readBoth(r.clock)
 	check, ok := r.lease.begin(monotonic)
@@ -329,7 +326,7 @@ func (r *Replica) dismiss(c *Request) bool {
 	return true
 }
 
-// endWaits answers the calls whose time is over.
+// expireWaiters finishes the waiters that have timed out.
 func (r *Replica) endWaits(now int64) {
 	ws := &r.waiters
 	if len(ws.all) == 0 || now < ws.soon {
@@ -338,7 +335,7 @@ func (r *Replica) endWaits(now int64) {
 	ws.soon = math.MaxInt64
 	for _, c := range slices.Clone(ws.all) {
 		switch w := c.Wait; {
-		case w.state != resting: // what it finds decides
+		case w.state != resting: // its pending attempt decides
 		case !w.IsOver(now):
 			ws.soon = min(ws.soon, w.Until)
 		case !r.dismiss(c):
@@ -348,15 +345,15 @@ func (r *Replica) endWaits(now int64) {
 	}
 }
 
-// EndWait ends the time of a call that waits here, if it does.
+// EndWait makes the waiter with the given ID time out, if it exists.
 func (r *Replica) EndWait(id uint64) {
 	if c := r.waiters.byID[id]; c != nil {
 		c.Wait.End()
-		r.waiters.soon = 0 // the end of the round looks after it
+		r.waiters.soon = 0 // handled at the end of the round
 	}
 }
 
-// ReturnWaits gives back the calls that wait here and match.
+// ReturnWaits finishes the matching waiters with NotExecuted, except those already proposed.
 func (r *Replica) ReturnWaits(match func(*Request) bool) {
 	for _, c := range slices.Clone(r.waiters.all) {
 		if c.Wait.state != trying && match(c) {
@@ -365,8 +362,8 @@ func (r *Replica) ReturnWaits(match func(*Request) bool) {
 	}
 }
 
-// forgetWaits gives back all calls that wait, when this replica does not lead any more. What
-// becomes of those that try is seen when it is settled.
+// releaseWaiters returns all waiters to the host after a loss of leadership or a split. Those already proposed finish
+// when their proposal is resolved.
 func (r *Replica) forgetWaits() {
 	all := r.waiters.all
 	r.waiters = waiters{}

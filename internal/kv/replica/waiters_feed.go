@@ -4,9 +4,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// What brings elements takes along those who wait for them: see waiters.go.
+// This file adds blocked commands to the batch of the write that unblocks them; see waiters.go.
 
-// gather makes a batch of queued calls, and of those that wait and have to try.
+// buildBatch returns a batch of the ready waiters followed by the queued calls.
 func (r *Replica) gather(queued []*Request) []*Request {
 	ws := &r.waiters
 	tries := ws.due
@@ -25,8 +25,8 @@ func (r *Replica) gather(queued []*Request) []*Request {
 	return calls
 }
 
-// join adds a call to a batch, and behind it those that wait for what it brings. What they bring
-// in turn comes last, as in Redis: else somebody could overtake who waits for something else.
+// appendWithWaiters appends c to a batch, followed by the waiters that it may unblock. Waiters that those unblock in
+// turn come last, as in Redis, so that they cannot overtake waiters on other keys.
 func (r *Replica) join(calls []*Request, c *Request) []*Request {
 	calls = append(calls, c)
 	fed := r.waiters.bring(nil, c)
@@ -46,7 +46,7 @@ func (r *Replica) join(calls []*Request, c *Request) []*Request {
 	return calls
 }
 
-// barred has a call rest that cannot take anything now because of a lock, and tells whether it does.
+// blockIfLocked blocks c if a lock prevents it from running, and reports whether it did.
 func (r *Replica) barred(c *Request) bool {
 	if !r.isBarred(c) {
 		return false
@@ -55,14 +55,14 @@ func (r *Replica) barred(c *Request) bool {
 	return true
 }
 
-// feeding is a key that gets up to so many elements.
+// keySignal is a key's wait queue with the most elements that a write may add to the key.
 type feeding struct {
 	line *line
 	most int
 }
 
-// bring notes that a call is on its way into the log, and adds the keys to which it may bring
-// something that somebody waits for.
+// markProposed records that c is being proposed, and appends a signal for each awaited key to which it may add
+// elements.
 func (ws *waiters) bring(fed []feeding, c *Request) []feeding {
 	if c.Wait != nil {
 		ws.turn++
@@ -76,7 +76,7 @@ func (ws *waiters) bring(fed []feeding, c *Request) []feeding {
 		if l == nil {
 			return
 		}
-		if c.Wait == nil { // else passOn sees whether it brought anything
+		if c.Wait == nil { // for waiters, wakeSuccessors checks afterwards
 			ws.turn++
 			l.fed = ws.turn
 		}

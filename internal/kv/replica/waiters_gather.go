@@ -2,18 +2,18 @@ package replica
 
 import "slices"
 
-// gatherTicks is for how long a new leader lets those who wait come: their nodes look for them ten times a second, and
-// at once if the connection to the last leader broke.
+// graceTicks is how long a new leader waits for blocked commands to be resubmitted. Nodes check ten times a second, and
+// immediately when the connection to the old leader breaks.
 const gatherTicks = 4
 
-// gathering is the time after a leader has changed.
+// gracePeriod is the time after a leader change during which waiters are collected but not served.
 type gathering struct {
 	on    bool
-	since uint64 // the revision with which this leader began
+	since uint64 // revision at the election
 	until uint64 // in ticks
 }
 
-// beginGathering is for a leader that begins. Nobody can have waited before the first one.
+// beginGracePeriod is called on election. A partition's first leader needs no grace period.
 func (r *Replica) beginGathering() {
 	if r.raftTerm <= initialTerm+1 {
 		return
@@ -24,8 +24,8 @@ func (r *Replica) beginGathering() {
 	r.waiters.gathering = gathering{true, st.Revision(), r.ticks + gatherTicks}
 }
 
-// mayOvertake tells whether others may have waited for longer than a call that has just come, and not be here yet.
-// Nobody has waited beside what there was already when this leader began.
+// mayOvertake reports whether serving c now could overtake older waiters that have not been resubmitted yet. Elements
+// that existed at the election cannot have had waiters.
 func (r *Replica) mayOvertake(c *Request) bool {
 	g := &r.waiters.gathering
 	if !g.on {
@@ -38,7 +38,7 @@ func (r *Replica) mayOvertake(c *Request) bool {
 	return fresh || !r.stocked(c)
 }
 
-// endGathering has those who have gathered try, in their order.
+// endGracePeriod retries the collected waiters in priority order once the grace period is over.
 func (r *Replica) endGathering() {
 	ws := &r.waiters
 	if !ws.gathering.on || r.ticks < ws.gathering.until || !r.leading || r.appliedTerm != r.raftTerm {

@@ -8,13 +8,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// Who waits tries again when there may be something that came another way: from a script, by being left over, or for a group.
+// This file wakes waiters after a batch is applied: for elements that were left over, added by a script, or are
+// available to a consumer group.
 
-// passOn has the next ones try if there is more than a call took, or where it put something.
+// wakeSuccessors wakes the next waiters on the keys that c popped from or pushed to.
 func (r *Replica) passOn(c *Request) {
 	if c.Call.Spec.Flags&command.Internal != 0 {
-		// It has taken nothing, but its client comes back for it. If all were told now, thousands
-		// would come for one element.
+		// The command popped nothing, but its client will. Waking all waiters now would send thousands after one
+		// element.
 		for _, key := range c.Wait.keys {
 			r.waiters.offered = append(r.waiters.offered, bytes.Clone(key))
 		}
@@ -26,7 +27,7 @@ func (r *Replica) passOn(c *Request) {
 	feeds(c.Call, func(key []byte, _ int) { r.serveNext(key) })
 }
 
-// offerAgain tells the next ones of what nobody has come for. It is called with each tick.
+// offerAgain wakes the next waiters for offered elements that were not popped. It runs on every tick.
 func (r *Replica) offerAgain() {
 	ws := &r.waiters
 	for _, key := range ws.overdue {
@@ -35,14 +36,14 @@ func (r *Replica) offerAgain() {
 	ws.offered, ws.overdue = nil, ws.offered
 }
 
-// noteFed hears of a key to which a script may have added something.
+// signalKey records that a script may have added elements to key.
 func (ws *waiters) noteFed(key []byte) {
 	if ws.keys[string(key)] != nil {
 		ws.fed = append(ws.fed, bytes.Clone(key))
 	}
 }
 
-// serveFed has those try who wait for what scripts have added.
+// serveSignaled wakes the waiters on keys signaled by scripts.
 func (r *Replica) serveFed() {
 	for _, key := range r.waiters.fed {
 		r.serveNext(key)
@@ -50,7 +51,7 @@ func (r *Replica) serveFed() {
 	r.waiters.fed = nil
 }
 
-// serveNext has the first one try that waits for a key, if the key has something.
+// serveNext wakes the first waiter on key if the key has data.
 func (r *Replica) serveNext(key []byte) {
 	l := r.waiters.keys[string(key)]
 	if l == nil {
@@ -64,7 +65,7 @@ func (r *Replica) serveNext(key []byte) {
 	r.serveGroups(l)
 }
 
-// serveGroups has as many try of each group as there is something for.
+// serveGroups wakes as many waiters of each consumer group as can be served.
 func (r *Replica) serveGroups(l *line) {
 	for _, g := range l.groups {
 		left := -1
@@ -108,8 +109,8 @@ func (r *Replica) serveChanged(since uint64) {
 	}
 }
 
-// serveAll has everybody try for whom there is something. It is for batches with calls that were
-// given up: nobody knows any more what they fed.
+// serveAll wakes every waiter that has data. It is used when the keys that a batch pushed to are unknown, because some
+// of its calls were abandoned.
 func (r *Replica) serveAll() {
 	for _, c := range r.waiters.all {
 		if c.Wait.state == resting && r.stocked(c) {

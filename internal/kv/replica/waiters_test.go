@@ -15,7 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// wait submits a call that may wait, for ever if w does not say otherwise.
+// wait submits a blocking command, without a timeout unless w has one.
 func (s *stand) wait(w *Wait, args string) *Request {
 	if w.Until == 0 {
 		w.Until = math.MaxInt64
@@ -35,7 +35,7 @@ func (s *stand) submitWait(w *Wait, args ...string) *Request {
 	return c
 }
 
-// settleAll lets the replica act until nothing changes any more.
+// quiesce runs the replica until nothing changes.
 func (s *stand) settleAll() {
 	s.sync()
 	for len(s.r.waiters.due) > 0 || len(s.r.proposals.pending) > 0 {
@@ -43,8 +43,8 @@ func (s *stand) settleAll() {
 	}
 }
 
-// TestNobodyWaitsWhileThereIsSomething: whatever happens to the keys, those who wait longest have got
-// what there is, and an element goes to one of them.
+// TestNoWaiterBlockedWhileDataExists checks that, whatever happens to the keys, available elements go to the oldest
+// waiters and each goes to only one.
 func TestNobodyWaitsWhileThereIsSomething(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
@@ -87,7 +87,7 @@ func TestNobodyWaitsWhileThereIsSomething(t *testing.T) {
 				continue
 			}
 			if string(c.Call.Args[0]) == "BLMOVE" {
-				continue // somebody else may get it yet
+				continue // another waiter may still get it
 			}
 			for _, e := range strings.Split(string(c.Call.Out.Buf), "\r\n") {
 				if strings.HasPrefix(e, "<") {
@@ -102,7 +102,7 @@ func TestNobodyWaitsWhileThereIsSomething(t *testing.T) {
 	require.Greater(t, len(got), 100)
 }
 
-// TestTheNextLeaderKnowsWhoGotSomething when the last one could not say so.
+// TestNewLeaderKnowsServedWaiters covers an old leader that failed before replying.
 func TestTheNextLeaderKnowsWhoGotSomething(t *testing.T) {
 	s := newLoneStand(t)
 	s.submit("RPUSH", "jobs", "1", "2")
@@ -111,13 +111,13 @@ func TestTheNextLeaderKnowsWhoGotSomething(t *testing.T) {
 	s.requireOutcome(Done, first)
 	again := s.wait(&Wait{ID: 1, Lost: true}, "BLPOP jobs 0")
 	require.Equal(t, first.Call.Out.Buf, again.Call.Out.Buf)
-	s.r.recollection.begin(1, s.clock.mono) // it was too long to be remembered, for example
+	s.r.recollection.begin(1, s.clock.mono) // as if the reply had been too long to cache
 	again = s.wait(&Wait{ID: 1, Lost: true}, "BLPOP jobs 0")
 	require.Contains(t, string(again.Call.Out.Buf), "-"+command.UnknownResult)
 	other := s.wait(&Wait{ID: 2, Lost: true}, "BLPOP jobs 0")
 	require.Contains(t, string(other.Call.Out.Buf), "$1\r\n2\r\n")
 
-	// A replica that began with a snapshot does not know. But it knows when nothing has happened to a key.
+	// A replica that started from a snapshot has no record, but can tell if a key is unchanged.
 	revision := s.r.Store().Revision()
 	s.submit("RPUSH", "jobs", "3")
 	s.submit("LPOP", "jobs")
@@ -128,7 +128,7 @@ func TestTheNextLeaderKnowsWhoGotSomething(t *testing.T) {
 	require.Contains(t, string(unsure.Call.Out.Buf), "-"+command.UnknownResult)
 }
 
-// TestWhoBeganToWaitFirstIsServedFirst, in whatever order the calls have come to this leader.
+// TestOldestWaiterIsServedFirst checks that the order of arrival at the leader does not matter.
 func TestWhoBeganToWaitFirstIsServedFirst(t *testing.T) {
 	s := newLoneStand(t)
 	second := s.wait(&Wait{ID: 1, Began: 2000}, "BLPOP jobs 0")
@@ -139,7 +139,7 @@ func TestWhoBeganToWaitFirstIsServedFirst(t *testing.T) {
 	s.requireOutcome(Waiting, second)
 }
 
-// TestANewLeaderLetsThoseWhoWaitGather, so that who came to it first does not overtake who waits longest.
+// During the grace period, the first waiter to arrive must not overtake older ones.
 func TestANewLeaderLetsThoseWhoWaitGather(t *testing.T) {
 	s := newStand(t)
 	s.lead()
@@ -158,7 +158,7 @@ func TestANewLeaderLetsThoseWhoWaitGather(t *testing.T) {
 		return c
 	}
 	worker := wait(1, 4000, "BLPOP", "old", "0")
-	s.requireOutcome(Done, worker) // nobody can have waited beside that
+	s.requireOutcome(Done, worker) // that element cannot have had waiters
 	last := wait(2, 3000, "BLPOP", "jobs", "0")
 	s.submit("RPUSH", "jobs", "1", "2")
 	act()

@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// ruled makes random rules for users, most of them sensible.
+// aclGenerator generates random ACL rules, most of them valid.
 type ruled struct{ *generator }
 
 func (g ruled) right() string {
@@ -36,8 +36,8 @@ func (g ruled) user() []string {
 	return append(rules, "on", ">p")
 }
 
-// command is one that both know alike: not those of keys that nobody has named, nor what is stricter
-// here (FLUSHALL) or not there.
+// command returns a command that both servers authorize alike. It excludes commands that list keys, and those that
+// ringkv treats more strictly (FLUSHALL) or lacks.
 func (g ruled) command() []string {
 	if g.IntN(4) == 0 {
 		return strings.Fields(pick(g.generator, "PING", "CONFIG GET timeout", "CONFIG SET timeout 0", "CLIENT ID", "CLIENT GETNAME", "SELECT 0", "SELECT 1",
@@ -48,7 +48,7 @@ func (g ruled) command() []string {
 		case "FLUSHALL", "FLUSHDB", "KEYS", "SCAN", "RANDOMKEY", "QUIT", "RESET", "HELLO", "AUTH", "COMMAND", "MULTI", "EXEC", "DISCARD", "WATCH", "UNWATCH", "WAIT", "SWAPDB", "MOVE", "DEBUG":
 		default:
 			for i := range args {
-				if strings.HasPrefix(args[i], "\x00") { // Redis shows none of such a name
+				if strings.HasPrefix(args[i], "\x00") { // Redis truncates such a name to nothing
 					args[i] = "zero"
 				}
 			}
@@ -57,7 +57,7 @@ func (g ruled) command() []string {
 	}
 }
 
-// verdict is what a reply says about rights: the words of 7.0 and 7.2 differ before "permissions".
+// verdict extracts the authorization result from a reply. Redis 7.0 and 7.2 differ in the text before "permissions".
 func verdict(reply string) string {
 	if _, rest, refused := strings.Cut(reply, "permissions "); refused {
 		return strings.TrimSpace(rest)
@@ -65,8 +65,8 @@ func verdict(reply string) string {
 	return strings.Fields(reply + " -")[0][:1]
 }
 
-// TestUsersMayDoWhatTheyMayInRedis gives random users random rules in both, and has them try random
-// commands: what ACL DRYRUN says is the same, and is what happens.
+// TestACLDecisionsMatchRedis applies random rules on both servers and runs random commands. ACL DRYRUN must agree
+// between the servers, and with the outcome of executing the command.
 func TestUsersMayDoWhatTheyMayInRedis(t *testing.T) {
 	g := ruled{&generator{Rand: rand.New(rand.NewPCG(seed(t), 9)), base: time.Now().Unix(), names: stringNames, dumps: []string{"x"}}}
 	_, address := start(t, newFake(), Options{Access: keep(t)})
@@ -121,7 +121,7 @@ func TestUsersMayDoWhatTheyMayInRedis(t *testing.T) {
 	require.Greater(t, made, 100)
 }
 
-// A command that tells of keys which its client has not named needs a filter.
+// Every command that returns key names which the client did not specify needs a filter.
 func TestEveryCommandThatTellsNamesIsKnown(t *testing.T) {
 	tellNumbers := []string{"dbsize", "cluster|countkeysinslot"}
 	for id := range catalog.Commands.Specs() {

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// ask sends a line and returns the reply.
+// roundTrip sends a line and returns the reply.
 func (c *client) ask(line string) string {
 	c.t.Helper()
 	c.send(line + "\r\n")
@@ -35,7 +35,7 @@ func TestWaitSaysHowManyCopiesAreCertain(t *testing.T) {
 	c.do("EXEC", "*1\r\n:2\r\n")
 }
 
-// What administrators and their tools ask, answered as Redis answers it.
+// Commands that administrators and their tools use get the same replies as from Redis.
 func TestAdministrationAnswersAsInRedis(t *testing.T) {
 	redisAddress := startRedis(t)
 	_, address := start(t, newFake(), Options{})
@@ -78,7 +78,7 @@ func TestWhatWouldBeALieIsRefused(t *testing.T) {
 		reply := c.ask(line)
 		require.True(t, strings.HasPrefix(reply, "-ERR ") && len(reply) > 20, "%s: %s", line, reply)
 	}
-	c.do("CONFIG SET appendonly yes", "+OK\r\n") // it is
+	c.do("CONFIG SET appendonly yes", "+OK\r\n") // the current value
 	c.do("CONFIG SET maxmemory-policy noeviction maxmemory 0mb", "+OK\r\n")
 	require.Contains(t, c.ask("CONFIG SET maxmemory-policy allkeys-lru"), "only noeviction is supported")
 	c.do("PING", "+PONG\r\n")
@@ -90,7 +90,7 @@ func TestWhatIsSavedAlreadyIsSavedAsInRedis(t *testing.T) {
 	for _, line := range []string{"SAVE", "SAVE x", "BGSAVE x", "BGSAVE SCHEDULE x", "BGSAVE SCHEDULE", "BGREWRITEAOF x", "MULTI", "SAVE", "DISCARD"} {
 		require.Equal(t, theirs.ask(line), ours.ask(line), line)
 	}
-	ours.do("BGSAVE", "+Background saving started\r\n") // a Redis may be at it
+	ours.do("BGSAVE", "+Background saving started\r\n") // not compared, as Redis may still be saving
 	ours.do("BGREWRITEAOF", "+Background append only file rewriting started\r\n")
 }
 
@@ -163,13 +163,13 @@ func TestAPauseHoldsClientsBackUntilItEnds(t *testing.T) {
 	admin.do("CLIENT PAUSE 100000", "+OK\r\n")
 	c.send("MULTI\r\nGET k\r\nEXEC\r\n")
 	waiting(1)
-	admin.do("CLIENT PAUSE 1 WRITE", "+OK\r\n") // neither shorter nor milder
+	admin.do("CLIENT PAUSE 1 WRITE", "+OK\r\n") // must not shorten or weaken the pause
 	waiting(1)
 	admin.do("CLIENT UNPAUSE", "+OK\r\n")
 	c.expect("+OK\r\n+QUEUED\r\n*1\r\n$1\r\nv\r\n")
 	admin.do("CLIENT PAUSE 50", "+OK\r\n")
 	admin.do("CLIENT PAUSE 100000 WRITE", "+OK\r\n")
-	c.do("GET k", "$1\r\nv\r\n") // it ends by itself
+	c.do("GET k", "$1\r\nv\r\n") // the pause on reads expires
 	admin.do("CLIENT UNPAUSE", "+OK\r\n")
 	c.do("SET k v", "+OK\r\n")
 }
@@ -236,7 +236,7 @@ func TestDebugAnswersAsRedisDoes(t *testing.T) {
 	}
 }
 
-// TestMemoryStatsHasTheFieldsOfRedis, but for those about each database.
+// The per-database fields are not compared.
 func TestMemoryStatsHasTheFieldsOfRedis(t *testing.T) {
 	_, address := start(t, newFake(), Options{})
 	var names [2][]string

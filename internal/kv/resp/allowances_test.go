@@ -8,11 +8,10 @@ import (
 	"strings"
 )
 
-// allowances are the differences between our replies and those of Redis 7.0 that
-// are meant to be. docs/use/commands.md tells users of those that are not Redis's own
-// change to 7.2.
+// allowedDifferences lists the intended differences between our replies and those of Redis 7.0. docs/use/commands.md
+// documents the ones that are not simply changes in Redis 7.2.
 var allowances = []struct {
-	commands string // whose first words match
+	commands string // regexp for the first words of the command
 	reason   string
 	same     func(ours, theirs string) bool
 }{
@@ -42,7 +41,7 @@ var allowances = []struct {
 	}},
 	{`OBJECT ENCODING`, "Redis remembers that a collection was large, or held other elements", func(ours, theirs string) bool {
 		return slices.Contains(smallEncodings, ours) && slices.Contains(largeEncodings, theirs) ||
-			ours == largeEncodings[3] && theirs == smallEncodings[0] // it guesses the size before it packs a list
+			ours == largeEncodings[3] && theirs == smallEncodings[0] // Redis estimates the size before packing a list
 	}},
 	{`B?Z[A-Z]+`, "Redis 7.0 writes scores with 17 digits, and Redis knows a score of -0", func(ours, theirs string) bool { return shortScores(ours) == shortScores(theirs) }},
 	{`ZSCAN`, "Redis 7.0 writes scores with 17 digits", func(ours, theirs string) bool {
@@ -85,7 +84,7 @@ var allowedCommands = func() (out []*regexp.Regexp) {
 	return out
 }()
 
-// allowed tells whether two replies that are not equal may differ as they do.
+// allowed reports whether the difference between two replies is in allowedDifferences.
 func allowed(args []string, ours, theirs string) bool {
 	line := strings.Join(args[:min(2, len(args))], " ")
 	for i, a := range allowances {
@@ -96,7 +95,7 @@ func allowed(args []string, ours, theirs string) bool {
 	return false
 }
 
-// isString tells whether a reply is a string that is there.
+// isString reports whether reply is a non-null bulk string.
 func isString(reply string) bool { return reply[0] == '$' && reply[1] != '-' }
 
 func firstLine(reply string) string {
@@ -111,7 +110,7 @@ var (
 
 var score = regexp.MustCompile(`(?:\$\d+\r\n|,)(-?\d[-+.e\d]*)\r\n`)
 
-// shortScores returns a reply with numbers as short as they can be written.
+// shortScores rewrites the numbers in a reply in their shortest form.
 func shortScores(reply string) string {
 	return score.ReplaceAllStringFunc(reply, func(s string) string {
 		f, err := strconv.ParseFloat(score.FindStringSubmatch(s)[1], 64)
@@ -122,14 +121,14 @@ func shortScores(reply string) string {
 	})
 }
 
-// eachWithin is within for the elements of arrays.
+// eachWithin applies within to each element of an array.
 func eachWithin(by int64) func(ours, theirs string) bool {
 	return func(ours, theirs string) bool {
 		return slices.EqualFunc(strings.Fields(ours), strings.Fields(theirs), func(x, y string) bool { return x == y || within(by)(x, y) })
 	}
 }
 
-// within allows two positive integers to differ by so much.
+// within accepts two positive integers that differ by at most by.
 func within(by int64) func(ours, theirs string) bool {
 	return func(ours, theirs string) bool {
 		if ours[0] != ':' || theirs[0] != ':' {

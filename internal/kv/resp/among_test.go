@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// rounds counts how often it is asked.
+// countingBackend counts calls to Submit.
 type rounds struct {
 	*fake
 	n atomic.Int64
@@ -21,7 +21,7 @@ func (r *rounds) Submit(calls []*command.Call) {
 	r.fake.Submit(calls)
 }
 
-// TestAReadGoesWithTheWritesBeforeIt: they wait for the log once, and not each for itself.
+// A pipeline of interleaved reads and writes waits for the log once per group, not once per write.
 func TestAReadGoesWithTheWritesBeforeIt(t *testing.T) {
 	b := &rounds{fake: newFake()}
 	_, address := start(t, b, Options{})
@@ -38,7 +38,7 @@ func TestAReadGoesWithTheWritesBeforeIt(t *testing.T) {
 	require.Contains(t, infoOf(t, c, "stats"), "keyspace_hits:100\r\nkeyspace_misses:100\r\n")
 }
 
-// TestScriptsThatMakeUpKeysKeepTheirPlace: nobody knows what they have in common with the commands before and after them.
+// Such a script may share keys with any earlier or later command, so it runs in a group of its own.
 func TestScriptsThatMakeUpKeysKeepTheirPlace(t *testing.T) {
 	for name, c := range map[string]struct {
 		script string

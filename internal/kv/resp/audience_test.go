@@ -16,8 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node"
 )
 
-// testTLS returns a configuration of servers with a certificate for 127.0.0.1, and one
-// of clients that trust it.
+// testTLS returns a server configuration with a certificate for 127.0.0.1, and a client configuration that trusts it.
 func testTLS(t *testing.T) (server, client *tls.Config) {
 	s := httptest.NewTLSServer(http.NotFoundHandler())
 	t.Cleanup(s.Close)
@@ -58,7 +57,7 @@ func TestClientsSeeTheAddressesAndPortsOfTheListenerTheyCameTo(t *testing.T) {
 		{insideTLS, "kv-1.kv", "6390", "$4\r\nport\r\n:6380\r\n$8\r\ntls-port\r\n:6390\r\n"},
 		{outside, "kv-1.example.com", "443", "$4\r\nport\r\n:443\r\n"},
 		{outsideTLS, "kv-1.example.com", "443", "$8\r\ntls-port\r\n:443\r\n"},
-		{inside, "kv-1.kv", "6380", ""}, // replies are kept for each
+		{inside, "kv-1.kv", "6380", ""}, // replies are cached per view
 	} {
 		ask := func(line string) string {
 			x.send(line + "\r\n")
@@ -87,7 +86,7 @@ func TestGoRedisWithTLS(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, value, got)
 
-	// Who does not speak TLS is cut off, and the server goes on.
+	// A plaintext client is disconnected, and the server keeps running.
 	plain := dial(t, c.Options().Addr)
 	plain.send("PING\r\n")
 	_, err = plain.in.ReadString('\n')

@@ -5,36 +5,36 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Backend executes commands: in production it is the node.
+// Backend executes commands. In production it is the node.
 type Backend interface {
-	// Submit takes calls that are not of Connection scope, and returns at
-	// once; it does not keep the slice. Each call is completed later, exactly
-	// once, on any goroutine. The calls may be of several connections. Those of
-	// one are all writes or all reads. Its writes to one partition must be executed in
-	// order, and its Ordered reads must report Call.ReadAt. Between two Submits of calls
-	// of one connection all of its earlier ones have been completed.
+	// Submit starts calls that are not of Connection scope. It returns immediately and does not retain the slice. Each
+	// call is completed later, exactly once, on any goroutine.
+	//
+	// The calls may come from several connections. The calls of one connection are either all writes or all reads. Its
+	// writes to one partition must execute in order, and its Ordered reads must report Call.ReadAt. A connection
+	// submits again only after all of its earlier calls have completed.
 	Submit(calls []*command.Call)
-	// Info returns sections for INFO. Sections that the server has as well are
-	// put together, the server's fields first.
+	// Info returns sections for INFO. A section that the server also has is merged with the server's, whose fields come
+	// first.
 	Info() []InfoSection
-	// Settings returns what CONFIG GET shows besides the server's own settings.
+	// Settings returns the settings that CONFIG GET shows in addition to the server's own.
 	Settings() []Setting
-	// OnlyReads tells whether a function (FCALL) says that it does not write, as far as is known here.
+	// IsReadOnlyFunction reports whether a function (FCALL) is declared read-only, as far as this node knows.
 	OnlyReads(function string) bool
-	// Setting returns a setting that clients have changed for the whole cluster, or "".
+	// Setting returns the value of a cluster-wide setting, or "" if no client has changed it.
 	Setting(name string) string
 	// Format returns the latest format of batches that all nodes know; see formats.Latest.
 	Format() int
-	// Layout says which databases are whole.
+	// Layout reports which databases are stored in a single partition.
 	Layout() ring.Layout
-	// Copies returns on how many replicas every acknowledged write is for
-	// certain, and on how many of their disks.
+	// AckedReplicas returns the number of replicas that are guaranteed to hold every acknowledged write, and the number
+	// that have it on disk.
 	Copies() (held, synced int)
 }
 
 // InfoSection is a section of INFO.
 type InfoSection struct {
-	Name   string // as shown, such as Memory
+	Name   string // as displayed, such as "Memory"
 	Fields []InfoField
 }
 

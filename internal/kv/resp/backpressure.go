@@ -12,35 +12,36 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// The reads of a group may hold groupReplyBytes of replies between them. A read that does not fit, there or in the node's
-// budget, is deferred (see command.Allowance). When its reply is due, the connection drops the replies that it has sent,
-// reserves the memory, and submits the read again. The reads after it are repeated too, so they still take effect in order.
-// A client that does not read therefore stops its own pipeline.
+// The reads of a group may hold up to groupReplyBytes of replies in total. A read whose reply exceeds that limit or the
+// node's budget is deferred (see command.Allowance). When its reply is due, the connection frees the replies it has
+// sent, reserves the memory, and resubmits the read. Later reads are repeated too, so that they still take effect in
+// order. A client that does not read therefore stalls its own pipeline.
 
 const (
 	groupReplyBytes = 4 << 20
-	// leastForwarded is the least that another node may answer to one read of a group.
+	// minForwardedBytes is the smallest reply allowance of a read that is forwarded to another node.
 	leastForwarded = 16 << 10
-	// replySlack is reserved on top of a measured reply, which may have grown a little.
+	// replySlack is reserved in addition to a reply's measured size, since the reply may have grown.
 	replySlack = 1 << 10
-	// A read that is deferred although its memory was reserved waits for its leader's budget, with pauses between these.
+	// These bound the backoff of a read that is deferred although its memory was reserved. Such a read is waiting for
+	// its leader's budget.
 	firstRepeatPause, longestRepeatPause = 10 * time.Millisecond, 500 * time.Millisecond
 )
 
-// backpressure is the memory of a connection's replies.
+// backpressure accounts for the memory of a connection's replies.
 type backpressure struct {
 	account command.Account
-	kept    int64 // bytes of the reply buffers that wait for the next group
+	kept    int64 // bytes of reply buffers retained for the next group
 
-	stale    []staleRead // the reads of the group that are yet to be repeated, in order
-	outlined int         // calls of the group whose sent replies were dropped
-	batch    int         // the first so many of stale are being reserved for; 0: none
-	refusal  error       // why that failed; written before the connection is resumed
+	stale    []staleRead // reads of the group that must be repeated, in order
+	outlined int         // number of calls whose sent replies were freed
+	batch    int         // number of leading stale reads being reserved for; 0 if none
+	refusal  error       // result of the reservation; set before the connection is resumed
 
 	since time.Time     // when the first stale read was first deferred
-	pause time.Duration // before it is repeated next
-	first *command.Call // that read
-	paid  int64         // what was last reserved for it
+	pause time.Duration // backoff before its next attempt
+	first *command.Call // the read that since and pause refer to
+	paid  int64         // bytes last reserved for that read
 }
 
 // staleRead is a read whose reply was dropped.
@@ -49,24 +50,25 @@ type staleRead struct {
 	need int64
 }
 
-// isRepeatable tells whether executing a call twice does no harm.
+// isRepeatable reports whether it is safe to execute call twice.
 func isRepeatable(call *command.Call) bool {
 	return call.Spec.Flags&(command.Write|command.MayWrite) == 0 || call.Spec.IsLoggedRead()
 }
 
-// charge has the replies of the group's calls charged to the connection. A read that a write follows cannot be deferred.
+// chargeReplies charges the replies of the group's calls to the connection. A read that is followed by a write cannot
+// be deferred.
 func (c *conn) charge() {
 	calls, p := c.group.remote, &c.backpressure
 	p.limitTo(len(calls))
-	repeatable := c.awaited.Load() == nil // repeating XREAD BLOCK would move its $; the node repeats its reads instead
+	repeatable := c.awaited.Load() == nil // repeating XREAD BLOCK would advance its $; the node repeats its reads instead
 	for i := len(calls) - 1; i >= 0; i-- {
 		repeatable = repeatable && isRepeatable(calls[i])
 		calls[i].Charge(&p.account, repeatable)
 	}
 }
 
-// hasEnoughValues tells whether a group of writes has to end because its replies, which cannot be deferred, might not fit into
-// the budget. The size of values is not known beforehand, so it allows valueBytes for each.
+// isReplyBudgetFull reports whether a group of writes must end because its replies, which cannot be deferred, might
+// exceed the budget. Value sizes are not known in advance, so it assumes valueBytes for each.
 func (c *conn) hasEnoughValues() bool {
 	const leastValues, valueBytes = 4, 2 << 20
 	values := c.group.values
@@ -85,7 +87,7 @@ func writesThatReturnValues() []bool {
 	return returns
 }
 
-// limitTo sets what the next n calls may take beyond what was reserved for them.
+// limitTo sets how much memory the next n calls may use beyond their reservation.
 func (p *backpressure) limitTo(n int) {
 	if a := &p.account; n == 1 {
 		a.Window, a.Forwarded = budget.Unlimited, 0
@@ -94,7 +96,7 @@ func (p *backpressure) limitTo(n int) {
 	}
 }
 
-// isStale tells whether a complete call has to be repeated.
+// isStale reports whether a completed call must be repeated.
 func (p *backpressure) isStale(call *command.Call) bool {
 	if len(p.stale) > 0 && p.stale[0].call == call {
 		return true
@@ -103,7 +105,8 @@ func (p *backpressure) isStale(call *command.Call) bool {
 	return deferred
 }
 
-// repeat takes the next step with a stale call whose reply is due. It returns nothing when the call has to be looked at again.
+// repeatStale advances the retry of a stale call whose reply is due. It returns needNothing when the caller should
+// examine the call again.
 func (c *conn) repeat(call *command.Call) need {
 	p := &c.backpressure
 	if c.open.Load() > 0 {
@@ -114,7 +117,7 @@ func (c *conn) repeat(call *command.Call) need {
 		p.dropFrom(call, c.group.remote)
 		p.account.Settle()
 		if len(p.stale) == 0 || p.stale[0].call != call {
-			return nothing // it was refused
+			return nothing // the call has failed
 		}
 		c.reserve()
 		return c.sendOr(needCalls)
@@ -144,7 +147,7 @@ func (c *conn) repeat(call *command.Call) need {
 	return needCalls
 }
 
-// dropSent frees the long replies that the client has taken.
+// dropSent frees the long replies that have been sent to the client.
 func (p *backpressure) dropSent(sent []*command.Call) {
 	for _, call := range sent[p.outlined:] {
 		if cap(call.Out.Buf) > replySlack {
@@ -154,7 +157,7 @@ func (p *backpressure) dropSent(sent []*command.Call) {
 	p.outlined = len(sent)
 }
 
-// outline returns as much of a reply as the statistics need: the kind of error, or which keys were found.
+// summarizeReply reduces a reply to the part that statistics need: the error prefix, or which keys were found.
 func outline(spec *command.Spec, reply []byte) []byte {
 	elements, isArray := [][]byte(nil), false
 	if spec != nil && spec.Flags&command.Looks != 0 {
@@ -175,10 +178,11 @@ func outline(spec *command.Spec, reply []byte) []byte {
 	return r.Buf
 }
 
-// dropFrom makes a deferred call stale, and the calls after it that have run. If the call cannot succeed, it is refused instead.
+// markStaleFrom marks a deferred call, and the later calls that have already run, as stale. If the call cannot succeed,
+// it fails instead.
 func (p *backpressure) dropFrom(call *command.Call, remote []*command.Call) {
 	if len(p.stale) > 0 && p.stale[0].call == call {
-		return // it was dropped earlier
+		return // already marked
 	}
 	size, _, _ := call.Deferred()
 	ran := remote[slices.Index(remote, call) : len(remote)-len(p.stale)]
@@ -202,7 +206,7 @@ func (p *backpressure) dropFrom(call *command.Call, remote []*command.Call) {
 	}
 }
 
-// refuse gives the first stale read an error for its reply.
+// failFirstStale replies to the first stale read with an error.
 func (p *backpressure) refuse(message string) {
 	call := p.stale[0].call
 	p.stale = p.stale[1:]
@@ -212,7 +216,8 @@ func (p *backpressure) refuse(message string) {
 	call.Out.Error(message)
 }
 
-// reserve reserves memory for the next stale reads. The connection is resumed when that has succeeded or failed.
+// reserveForStale reserves memory for the next stale reads. The connection is resumed when the reservation succeeds or
+// fails.
 func (c *conn) reserve() {
 	p := &c.backpressure
 	need := p.stale[0].need
@@ -238,8 +243,9 @@ func (c *conn) reserve() {
 	}
 }
 
-// settleReplies releases the memory of a group whose replies were all taken and whose long buffers were dropped. The short
-// ones are kept for the next group, as long as all kept buffers together take less than an eighth of the budget.
+// releaseReplies releases the memory of a group whose replies have all been collected and whose long buffers were
+// freed. Short buffers are retained for the next group as long as all retained buffers use less than an eighth of the
+// budget.
 func (c *conn) settleReplies() {
 	p := &c.backpressure
 	if p.account.Held() == 0 && p.first == nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// pipeline is requests and their replies, ready made.
+// pipeline holds pre-encoded requests and their expected replies.
 type pipeline struct {
 	request []byte
 	reply   []byte
@@ -47,7 +47,7 @@ func (p *pipeline) run(t testing.TB, c *client) {
 	}
 }
 
-// What is left are the timers of the poller and such, now and then.
+// The threshold allows for occasional allocations, such as the poller's timers.
 func TestServingAllocatesNothingPerCommand(t *testing.T) {
 	_, address := start(t, newFake(), Options{})
 	c := dial(t, address)
@@ -88,8 +88,8 @@ func BenchmarkServer(b *testing.B) {
 	}
 }
 
-// BenchmarkUsers is what rights cost a command: of a server that knows no users, of a user who may do
-// everything, and of one with patterns.
+// BenchmarkUsers measures the cost of authorization per command: without users, for an unrestricted user, and for a
+// user with key patterns.
 func BenchmarkUsers(b *testing.B) {
 	const depth = 128
 	for _, name := range []string{"SET", "GET"} {

@@ -8,17 +8,17 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// A client is blocked while its command waits for elements. The command has a group for itself: as
-// in Redis, what was sent before it is answered, and what was sent behind it is not looked at.
+// A client is blocked while a blocking command, such as BLPOP, waits for data. The command forms a group of its own: as
+// in Redis, earlier commands are answered first, and later ones are not parsed until it finishes.
 
-// How CLIENT UNBLOCK ends a wait.
+// Reasons for unblocking a client early.
 const (
 	asTimeout uint32 = iota
 	asError
-	asForbidden // the client's user has lost the right to it
+	asForbidden // the user has lost permission for the command
 )
 
-// beginWait submits a command that may wait.
+// submitBlocking submits a command that may block.
 func (c *conn) beginWait(spec *command.Spec, args [][]byte) {
 	c.unblocked.Store(asTimeout)
 	w := &awaited{spec: spec, args: make([][]byte, len(args)), over: make(chan struct{})}
@@ -29,14 +29,15 @@ func (c *conn) beginWait(spec *command.Spec, args [][]byte) {
 	c.submitStep(spec, args, step{spec: spec, done: c.waited, forbidden: func() bool { return c.mayNot(spec, args) }})
 }
 
-// awaited is the command with which a client waits. Any goroutine may look at it.
+// blockingCommand is a client's pending blocking command. Any goroutine may read it.
 type awaited struct {
 	spec *command.Spec
 	args [][]byte
-	over chan struct{} // closed when it has ended and was counted
+	over chan struct{} // closed once the command has finished and been counted
 }
 
-// awaitedKeys returns for how many keys clients wait, and for how many of them they hear when they are gone.
+// countBlockingKeys returns the number of keys that clients are blocked on, and how many of those unblock a client when
+// deleted.
 func awaitedKeys(clients []*conn) (all, always int) {
 	seen := map[string]bool{}
 	for _, c := range clients {
@@ -46,7 +47,7 @@ func awaitedKeys(clients []*conn) (all, always int) {
 		}
 		for _, k := range w.spec.KeyArgs(w.args) {
 			key := string(w.args[k.Index])
-			seen[key] = seen[key] || w.spec.Awaits == store.Stream // it hears, too, when the key is gone
+			seen[key] = seen[key] || w.spec.Awaits == store.Stream // deleting a stream unblocks its readers
 		}
 	}
 	for _, hears := range seen {
@@ -57,11 +58,11 @@ func awaitedKeys(clients []*conn) (all, always int) {
 	return len(seen), always
 }
 
-// waited finishes the reply to such a command.
+// finishBlocking finalizes the reply to a blocking command.
 func (c *conn) waited(r *command.Reply) {
 	w := c.awaited.Swap(nil)
 	c.group.awaited = w
-	c.began = time.Now() // to wait is no work
+	c.began = time.Now() // time spent blocked does not count as latency
 	c.groupBegan = c.began
 	switch {
 	case !r.IsNull():
@@ -71,12 +72,13 @@ func (c *conn) waited(r *command.Reply) {
 		r.Reset()
 		r.Error("UNBLOCKED client unblocked via CLIENT UNBLOCK")
 	case c.server.draining.Load():
-		r.Reset() // it would be taken for the end of a time-out, which may be none
+		r.Reset() // the client would mistake a null reply for a timeout, which it may not have set
 		c.closing = true
 	}
 }
 
-// endForbidden ends a wait if the client's user may not execute its command any more. Any goroutine may call it.
+// unblockIfForbidden unblocks the client if its user may no longer execute the blocking command. Any goroutine may call
+// it.
 func (c *conn) endForbidden() {
 	w, user := c.awaited.Load(), c.userNow()
 	if w == nil || user == nil || user.Check(command.Asked(w.spec, w.args)) == nil {
@@ -86,12 +88,13 @@ func (c *conn) endForbidden() {
 	c.client.Unblock()
 }
 
-// waits tells whether the client's command is one that may wait.
+// hasBlockingCommand reports whether the current group is a blocking command.
 func (c *conn) waits() bool {
 	return c.group.step.spec != nil && c.group.step.spec.Flags&command.Blocking != 0
 }
 
-// unblockTime is how long CLIENT UNBLOCK waits for the other client's command to begin to wait, and then for its end, at most.
+// maxUnblockWait bounds how long CLIENT UNBLOCK waits for the target's command to block, and then again for it to
+// finish.
 const unblockTime = 100 * time.Millisecond
 
 // CLIENT UNBLOCK client-id [TIMEOUT | ERROR]
@@ -123,8 +126,8 @@ func clientUnblock(c *conn, args [][]byte, r *command.Reply) {
 	}
 }
 
-// unblock ends the wait of a client and returns 1, or 0 if it does not wait. With the client's command it returns when that
-// has ended.
+// unblock unblocks the client and returns 1, or returns 0 if it is not blocked. If w is not nil, it also waits for w to
+// finish.
 func (c *conn) unblock(how uint32, w *awaited) int64 {
 	if w != nil && !c.begins(w) || w == nil && !c.client.IsBlocked() {
 		return 0
@@ -140,8 +143,8 @@ func (c *conn) unblock(how uint32, w *awaited) int64 {
 	return 1
 }
 
-// begins tells whether a command waits. Others see it from the moment in which it was sent, but it takes until the leader of
-// its keys has looked at them.
+// waitUntilBlocked waits briefly for w to block and reports whether it did. A command is visible to other clients as
+// soon as it is submitted, but it blocks only after the leader has checked its keys.
 func (c *conn) begins(w *awaited) bool {
 	for end := time.Now().Add(unblockTime); !c.client.IsBlocked() && time.Now().Before(end); {
 		select {

@@ -14,7 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// blocker is a backend that has clients wait who find nothing, until their time is ended.
+// blockingBackend blocks every blocking command until its client is unblocked.
 type blocker struct{ *fake }
 
 func (b blocker) Submit(calls []*command.Call) {
@@ -31,7 +31,7 @@ func (b blocker) Submit(calls []*command.Call) {
 	}
 }
 
-// areBlocked returns when as many clients are blocked.
+// waitForBlocked waits until n clients are blocked.
 func areBlocked(t *testing.T, admin *client, n string) {
 	require.Eventually(t, func() bool { return strings.Contains(admin.ask("INFO clients"), "blocked_clients:"+n+"\r\n") },
 		10*time.Second, time.Millisecond)
@@ -48,7 +48,7 @@ func TestABlockedClient(t *testing.T) {
 		id := string(bytes.TrimSpace([]byte(c.ask("CLIENT ID")))[1:])
 		admin.do("CLIENT UNBLOCK "+id, ":0\r\n")
 
-		// What came before is answered, what comes behind waits.
+		// Earlier commands are answered, and later ones wait.
 		c.send("SET k 1\r\nBLPOP q 0\r\nINCR k\r\n")
 		c.expect("+OK\r\n")
 		areBlocked(t, admin, "1")
@@ -78,7 +78,7 @@ func TestABlockedClient(t *testing.T) {
 		require.NoError(t, c.conn.Close())
 		areBlocked(t, admin, "0")
 	}
-	// Who waits for ever does not hold up a server that stops, and hears of no time-out.
+	// A client that blocks forever does not delay shutdown, and gets no timeout reply.
 	last := dial(t, address)
 	last.send("BLPOP q 0\r\n")
 	areBlocked(t, admin, "1")
@@ -103,7 +103,7 @@ func TestWhoIsUnblockedIsCountedBeforeTheAnswer(t *testing.T) {
 	}
 }
 
-// slowBlocker is one whose clients begin to wait when they are let.
+// delayedBlockingBackend delays blocking commands until release is closed.
 type slowBlocker struct {
 	blocker
 	asked, let chan struct{}
@@ -114,9 +114,9 @@ func (b slowBlocker) Submit(calls []*command.Call) {
 		b.blocker.Submit(calls)
 		return
 	}
-	calls = slices.Clone(calls) // the caller's own is used again
+	calls = slices.Clone(calls) // the caller reuses the slice
 	b.asked <- struct{}{}
-	calls = slices.Clone(calls) // the slice is the caller's
+	calls = slices.Clone(calls)
 	go func() {
 		<-b.let
 		b.blocker.Submit(calls)
@@ -137,7 +137,7 @@ func TestUnblockFindsWhoseCommandIsOnItsWay(t *testing.T) {
 	c.expect("*-1\r\n")
 }
 
-// TestWhatMayWaitAnswersAsInRedis where it does not wait: inside of MULTI.
+// Inside MULTI, blocking commands return immediately, so their replies can be compared.
 func TestWhatMayWaitAnswersAsInRedis(t *testing.T) {
 	_, address := start(t, newFake(), Options{})
 	ours, theirs := dial(t, address), dial(t, startRedis(t))

@@ -12,7 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// changeTime is how long a change of users may take: longer than an election.
+// userChangeTimeout bounds a change to users. It is longer than an election.
 const changeTime = 15 * time.Second
 
 const whyUsers = "users cannot be changed: this server has only the default user, with all permissions"
@@ -45,8 +45,8 @@ func texts(args [][]byte) []string {
 	return out
 }
 
-// requirePassword is CONFIG SET requirepass: the password of the user default, without which
-// nobody is served; empty: he needs none.
+// requirePassword implements CONFIG SET requirepass. It sets the default user's password and requires all clients to
+// authenticate. An empty password lets the default user log in without one.
 func (c *conn) requirePassword(password string, r *command.Reply, done func(*command.Reply)) {
 	change := cluster.ChangeUsers{Set: []cluster.SetUser{{Name: access.DefaultName, Rules: []string{"nopass"}}}}
 	if password != "" {
@@ -55,8 +55,8 @@ func (c *conn) requirePassword(password string, r *command.Reply, done func(*com
 	c.changeUsers(change, r, done)
 }
 
-// changeUsers answers when a change is in force on all nodes, with done if there was no error.
-// What the client sent after it waits for that.
+// changeUsers applies a change and replies once all nodes have applied it. On success, done writes the reply. The
+// client's later commands wait until then.
 func (c *conn) changeUsers(change cluster.ChangeUsers, r *command.Reply, done func(*command.Reply)) {
 	keeper := c.server.options.Access
 	if keeper == nil {
@@ -89,8 +89,8 @@ func (c *conn) changeUsers(change cluster.ChangeUsers, r *command.Reply, done fu
 	c.group.alone = true
 }
 
-// provenBy returns the user default if somebody who was him without a login has just given him the
-// password without which nobody is: who sets a password knows it, and is not shut out by it.
+// implicitLogin returns the default user if change c set that user's password and anonymous access is now disabled. An
+// anonymous client that sets the password evidently knows it, so it is logged in rather than locked out.
 func provenBy(c cluster.ChangeUsers, now *access.Users) *access.User {
 	if now.Anonymous() != nil {
 		return nil
@@ -107,7 +107,7 @@ func provenBy(c cluster.ChangeUsers, now *access.Users) *access.User {
 	return nil
 }
 
-// errorText is an error as clients are told: its first word is a kind.
+// errorText formats err as a Redis error, whose first word is the error code.
 func errorText(err error) string {
 	text := err.Error()
 	kind, _, _ := strings.Cut(text, " ")

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// listed returns what CLIENT LIST says of a client.
+// clientListFields returns a client's fields in CLIENT LIST.
 func listed(t *testing.T, admin *client, id int) map[string]string {
 	admin.send(fmt.Sprintf("CLIENT LIST ID %d\r\n", id))
 	reply, err := readReply(admin.in, false)
@@ -34,7 +34,7 @@ func TestClientListTellsWhatAClientDoes(t *testing.T) {
 		require.NoError(t, err, name)
 		return n
 	}
-	// What it sees of a client changes a moment after the client has its reply.
+	// A client's fields are updated shortly after it receives its reply.
 	eventually := func(want bool, name string, is func(int) bool) {
 		t.Helper()
 		require.Eventually(t, func() bool { return is(number(name)) == want }, 20*time.Second, time.Millisecond, name)
@@ -67,7 +67,7 @@ func TestClientListTellsWhatAClientIsToTake(t *testing.T) {
 	_, address := start(t, newFake(), Options{})
 	c := dial(t, address)
 	c.do("CLIENT ID", ":1\r\n")
-	const size = 16 << 20 // more than sockets hold
+	const size = 16 << 20 // more than the socket buffers hold
 	c.send(fmt.Sprintf("SETRANGE big %d x\r\n", size-1))
 	c.expect(fmt.Sprintf(":%d\r\n", size))
 	admin := dial(t, address)

@@ -9,32 +9,30 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Cluster is what cluster clients ask about: in production it is the node.
+// Cluster provides the topology for cluster clients. In production it is the node.
 type Cluster interface {
-	// Topology returns the same pointer until something has changed.
+	// Topology returns the same pointer until the topology changes.
 	Topology() *node.Topology
 	SlotHealth() node.SlotHealth
 	Links() []node.Link
-	// Moved returns the error reply that sends a client to the node that serves a slot of
-	// database 0, or "" if that is this node or not known for sure.
+	// Moved returns the MOVED error that redirects a client to the node serving a slot of database 0. It returns "" if
+	// this node serves the slot or the leader is not known for certain.
 	Moved(slot uint16, a command.Audience) string
 }
 
-// ServeCluster is Serve for a listener of cluster clients: commands on keys that
-// another node leads are answered with MOVED, and CLUSTER commands with the
-// topology, both with the addresses for that audience. Options.Cluster is required.
+// ServeCluster is like Serve, for cluster clients. Commands on keys that another node leads get a MOVED error, and
+// CLUSTER commands return the topology. Both use the addresses for audience a. Options.Cluster is required.
 func (s *Server) ServeCluster(l net.Listener, a command.Audience) error {
 	return s.serve(l, port{cluster: true, viewer: viewer{audience: a}})
 }
 
-// port is what connections know of the listener on which they came in.
+// listenerInfo describes the listener that accepted a connection.
 type port struct {
-	cluster bool // it is for cluster clients
+	cluster bool // the listener serves cluster clients
 	viewer
 }
 
-// viewer is by whom the topology is looked at: replies differ in addresses and in what
-// the ports are called.
+// topologyView selects the addresses and port names that topology replies contain.
 type viewer struct {
 	audience command.Audience
 	tls      bool
@@ -44,8 +42,8 @@ const (
 	errClusterDisabled = "ERR This instance has cluster support disabled"
 )
 
-// moved refuses to queue a command on a key that another node leads: clients look for
-// that at the command, as in Redis, and not only at EXEC.
+// replyIfMoved replies with MOVED and returns true if another node leads the command's key. As in Redis, clients expect
+// the redirect when a command is queued, not only at EXEC.
 func (c *conn) moved(spec *command.Spec, args [][]byte, r *command.Reply) bool {
 	first, last, _ := spec.KeyRange(args)
 	if first > last {
@@ -58,8 +56,7 @@ func (c *conn) moved(spec *command.Spec, args [][]byte, r *command.Reply) bool {
 	return message != ""
 }
 
-// topologyReplies keeps the encoded replies that clients ask for again and again, as
-// long as the topology that they were made from is current.
+// topologyCache caches encoded topology replies, which clients request frequently, until the topology changes.
 type topologyReplies struct {
 	mu      sync.Mutex
 	of      *node.Topology
@@ -72,7 +69,7 @@ type replyKey struct {
 	viewer viewer
 }
 
-// get adds the reply of that name, encoding it only if it is not there yet.
+// appendReply appends the named reply to r, calling encode only on a cache miss.
 func (t *topologyReplies) get(of *node.Topology, name string, v viewer, r *command.Reply, encode func(*node.Topology, viewer, *command.Reply)) {
 	key := replyKey{name, r.Proto, v}
 	t.mu.Lock()

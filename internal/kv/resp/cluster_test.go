@@ -23,7 +23,7 @@ const (
 	thirdID  = "3333333333333333333333333333333333333333"
 )
 
-// fakeCluster is a cluster as a node would describe it.
+// fakeCluster implements Cluster with fixed values.
 type fakeCluster struct {
 	topology atomic.Pointer[node.Topology]
 	health   node.SlotHealth
@@ -34,7 +34,7 @@ func (f *fakeCluster) Topology() *node.Topology    { return f.topology.Load() }
 func (f *fakeCluster) SlotHealth() node.SlotHealth { return f.health }
 func (f *fakeCluster) Links() []node.Link          { return f.links }
 
-// Moved: the second node leads what the third is asked for.
+// Moved redirects slot 100 to the second node.
 func (f *fakeCluster) Moved(slot uint16, a command.Audience) string {
 	if slot != 100 {
 		return ""
@@ -43,14 +43,14 @@ func (f *fakeCluster) Moved(slot uint16, a command.Audience) string {
 	return fmt.Sprintf("MOVED 100 %s:%d", to.Host, to.Port)
 }
 
-// at gives a node its address inside.
+// withInsideAddress returns e with its cluster-internal address set.
 func at(e node.Endpoint, host string, port int) node.Endpoint {
 	e.PeerPort = 7000
 	e.At[command.Inside] = node.Address{Host: host, Port: port}
 	return e
 }
 
-// threeNodes is a cluster of which the third node, which answers, leads nothing.
+// threeNodes returns a cluster as seen by its third node, which leads no slots.
 func threeNodes() *fakeCluster {
 	f := &fakeCluster{health: node.SlotHealth{OK: 16384}}
 	f.topology.Store(&node.Topology{
@@ -66,18 +66,18 @@ func threeNodes() *fakeCluster {
 	return f
 }
 
-// startBoth serves a listener of each kind.
+// startBoth starts a server with a plain and a cluster listener.
 func startBoth(t *testing.T, b Backend, cluster Cluster) (plain, clustered string) {
 	s, plain := start(t, b, Options{Cluster: cluster})
 	return plain, serveCluster(t, s, command.Inside, nil)
 }
 
-// serveCluster serves one more listener of cluster clients, with TLS if it is given.
+// serveCluster adds a cluster listener, with TLS if secure is not nil.
 func serveCluster(t *testing.T, s *Server, a command.Audience, secure *tls.Config) (address string) {
 	return serveMore(t, s, secure, func(l net.Listener) error { return s.ServeCluster(l, a) })
 }
 
-// serveMore serves one more listener until the test ends, with TLS if it is given.
+// serveExtraListener adds a listener until the test ends, with TLS if secure is not nil.
 func serveMore(t *testing.T, s *Server, secure *tls.Config, serve func(net.Listener) error) (address string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -314,7 +314,7 @@ func TestKeysInSlot(t *testing.T) {
 		c.send("CLUSTER COUNTKEYSINSLOT 12182\r\n")
 		reply, err := readReply(c.in, false)
 		require.NoError(t, err)
-		return reply == ":1\r\n" // what has expired does not count
+		return reply == ":1\r\n" // expired keys are not counted
 	}, 10*time.Second, time.Millisecond)
 	c.do("CLUSTER GETKEYSINSLOT 12182 10", "*1\r\n$6\r\n{foo}1\r\n")
 	c.do("CLUSTER GETKEYSINSLOT 12182 0", "*0\r\n")

@@ -11,137 +11,134 @@ import (
 )
 
 const (
-	// keepCalls is how many calls a connection keeps for its next pipeline,
-	// keepReply the reply room of each, and keepArgs how many arguments there
-	// is room for.
+	// A connection retains up to maxRetainedCalls calls for its next pipeline, a reply buffer of up to maxRetainedReply
+	// bytes for each, and capacity for maxRetainedArgs arguments.
 	keepCalls = 256
 	keepReply = 16 << 10
 	keepArgs  = 4096
-	// keepOutput is the output room that a connection keeps; larger pipelines
-	// of replies are written when they have grown to it.
+	// maxRetainedOutput is the size of the output buffer that a connection retains. The replies to a larger pipeline
+	// are flushed whenever they reach this size.
 	keepOutput = 64 << 10
-	// pieceBytes is how much of a long reply a client has to take within
-	// Options.WriteTimeout.
+	// writeChunkBytes is how much of a long reply a client must read within Options.WriteTimeout.
 	pieceBytes = 1 << 20
 )
 
-// need is what a connection waits for before it can go on.
+// need is the event that a connection is waiting for.
 type need uint8
 
 const (
 	nothing   need = iota
-	needInput      // more from the client
-	needRoom       // the client has to take replies first
-	needCalls      // what is under way: the driver is told when it has ended
-	needEnd        // its end
+	needInput      // more input from the client
+	needRoom       // space in the socket's send buffer
+	needCalls      // completion of in-flight work, which resumes the connection
+	needEnd        // the driver must close the connection
 )
 
-// driver runs connections: a loop many, a goroutine one. It calls proceed when there is
-// what the connection needs.
+// driver runs connections, calling proceed whenever a connection's need is met. An event loop drives many connections,
+// a goroutineDriver one.
 type driver interface {
-	// submit has the backend execute calls soon. The slice is not kept.
+	// submit schedules calls for execution by the backend. It does not retain the slice.
 	submit(calls []*command.Call)
-	// resume says that what the connection had under way has ended. Any goroutine may
-	// call it.
+	// resume signals that the connection's in-flight work has completed. Any goroutine may call it.
 	resume(c *conn)
-	// stir has a connection go on that may wait for its client: somebody has pushed a message, or
-	// the server stops. Any goroutine may call it.
+	// interrupt wakes a connection that may be waiting for input, because a message was pushed or the server is
+	// shutting down. Any goroutine may call it.
 	stir(c *conn)
 }
 
-// wire is the way to the client.
+// clientSocket is the write side of a client's connection.
 type wire interface {
-	// Write returns less than all, and no error, when the client does not take more
-	// now. It then tells the driver when there is room.
+	// Write returns a short count and no error if the write would block. The driver is then notified when the socket is
+	// writable.
 	Write(b []byte) (int, error)
-	// CloseWrite tells the client that nothing more comes.
+	// CloseWrite shuts down the write side.
 	CloseWrite() error
-	// Close ends the connection for good. Any goroutine may call it.
+	// Close closes the connection. Any goroutine may call it.
 	Close() error
 }
 
-// conn is one client. It does nothing by itself: see driver. Its fields belong to the
-// driver, except where it says otherwise.
+// conn is the state of one client connection. It is passive; see driver. Its fields are owned by the driver unless
+// noted otherwise.
 type conn struct {
 	server *Server
 	driver driver
 	wire   wire
-	inline bool // every call is submitted on the driver's goroutine: see Session
+	inline bool // submit every call on the driver's goroutine; see Session
 	id     uint64
 	remote string
 	local  string
 	since  time.Time
-	shard  *shard // of the statistics
+	shard  *shard // where statistics are counted
 	port   port
-	client command.Client // leaves when its end of the connection is closed
+	client command.Client // marked as disconnected when the peer closes the connection
 	identity
 	whereabouts
 
 	parser parser
-	slab   [][]byte // the arguments of the commands that are being served
+	slab   [][]byte // arguments of the commands being served
 	calls  []*command.Call
 	group  group
-	out    []byte // replies that were put together
-	rest   []byte // what of them, or of one long reply, the client has yet to take
-	tail   []byte // what it takes after that
-	pushed pushed // messages that are no replies
-	window int    // calls that one group may have
-	asked  int    // calls that the backend got of what the client sent at once
-	// began is when the commands that are being served were read.
+	out    []byte // buffered replies
+	rest   []byte // the part of out, or of one long reply, that is not yet written
+	tail   []byte // written after unsent
+	pushed pushed // push messages
+	window int    // maximum number of calls in a group
+	asked  int    // calls submitted to the backend for the current pipeline
+	// readAt is when the commands being served were read.
 	began time.Time
-	// groupBegan is when the group began that is being served.
+	// groupStart is when the current group started.
 	groupBegan time.Time
-	// open counts what is under way. Whoever ends the last of it resumes the connection.
+	// inFlight counts asynchronous operations. The one that finishes last resumes the connection.
 	open    atomic.Int32
-	endCall func(*command.Call) // ended, so that a call allocates nothing
+	endCall func(*command.Call) // calls finishInFlight; cached to avoid an allocation per call
 
 	backpressure backpressure
 	requests     requestMemory
 
 	proto    uint8
 	readAny  bool
-	closing  bool          // after the replies that are under way
-	nap      time.Duration // before the next reply
-	dropping int           // bytes that are still read and dropped after a violation; 0: there was none
-	linger   *time.Timer   // ends a connection that is silent after a violation
-	// What CLIENT REPLY has set: no replies, none to the command after the
-	// next one, none to the next one.
+	closing  bool          // close after sending the pending replies
+	nap      time.Duration // delay before the next reply
+	dropping int           // bytes still to discard after a protocol error; 0 if there was none
+	linger   *time.Timer   // closes a connection that goes silent after a protocol error
+	// CLIENT REPLY state: suppress all replies, the reply to the command after the next, or the reply to the next
+	// command.
 	replyOff, skipNext, skip bool
 
-	// unanswered: others complete the call of the command that is being answered.
+	// replyDeferred is set by a handler whose call another goroutine will complete.
 	unanswered bool
-	uncounted  []uncounted // of EXEC
+	uncounted  []uncounted // in the current EXEC
 	subscribed
 
 	replConf replConf
-	copying  *copying // a file that the client gets; nil: none
-	tracked  *tracked // nil: the client does not track
+	copying  *copying // nil unless an RDB file is being sent
+	tracked  *tracked // nil unless CLIENT TRACKING is on
 
 	multi   *transaction // nil outside of MULTI
 	watched []command.Watched
 
-	unblocked atomic.Uint32 // how a wait is ended before its time; any goroutine may set it
+	unblocked atomic.Uint32 // any goroutine may set it
 	awaited   atomic.Pointer[awaited]
 
-	refusal command.Reply // of a command that was not found
+	refusal command.Reply // error reply for the last rejected command
 
-	// Shared with the monitor and with CLIENT commands of other connections.
-	active       atomic.Int64 // when it last did something, Unix nanoseconds
-	waiting      atomic.Bool  // for the client
-	monitors     atomic.Bool  // it has sent MONITOR
-	writingSince atomic.Int64 // Unix nanoseconds; 0: not writing
+	// Shared with the monitor goroutine and with other connections' CLIENT commands.
+	active       atomic.Int64 // Unix nanoseconds
+	waiting      atomic.Bool
+	monitors     atomic.Bool  // the client has sent MONITOR
+	writingSince atomic.Int64 // Unix nanoseconds; 0 if not writing
 	lastCommand  atomic.Pointer[command.Spec]
-	seenTracked  atomic.Pointer[tracked] // what tracked is
+	seenTracked  atomic.Pointer[tracked] // copy of tracking
 	queued       atomic.Int32            // commands since MULTI, or notQueueing
-	// Bytes, as they were after the last commands: of an unfinished command, of the
-	// rest of that buffer, of the room for replies; and of what was queued since MULTI.
+	// Sizes in bytes as of the last commands: unparsed input, free space in the input buffer, capacity of the output
+	// buffer, and commands queued since MULTI.
 	unparsed, inputRoom, outputRoom, queuedBytes atomic.Int64
-	writing                                      atomic.Int64 // bytes that the client is to take
+	writing                                      atomic.Int64 // size of the write in progress
 	mu                                           sync.Mutex
 	about                                        about // guarded by mu
 }
 
-// about is what CLIENT commands say of a connection.
+// clientAttrs holds the attributes of a connection that CLIENT commands report.
 type about struct {
 	name, libName, libVersion string
 	proto                     uint8
@@ -171,32 +168,31 @@ func newConn(s *Server, socket net.Conn) *conn {
 	return c
 }
 
-// ended notes the end of something that was under way. Any goroutine may call it.
+// finishInFlight records that an asynchronous operation has finished. Any goroutine may call it.
 func (c *conn) ended() {
 	if c.open.Add(-1) == 0 {
 		c.driver.resume(c)
 	}
 }
 
-// heard takes note of bytes that were read into the parser's room, and goes on.
+// onRead processes n bytes that were read into the parser's buffer.
 func (c *conn) heard(n int) need {
 	if c.parser.isEmpty() {
 		c.asked = 0
 	}
 	c.parser.filled(n)
-	c.unparsed.Store(int64(len(c.parser.buf) - c.parser.start)) // CLIENT INFO is in it itself
+	c.unparsed.Store(int64(len(c.parser.buf) - c.parser.start)) // so that CLIENT INFO counts its own bytes
 	c.shard.bytesIn.Add(uint64(n))
 	c.began = time.Now()
 	c.groupBegan = c.began
 	c.active.Store(c.began.UnixNano())
-	if n := c.takePushed(); n != nothing { // they came before the commands
+	if n := c.takePushed(); n != nothing { // these messages predate the commands
 		return n
 	}
 	return c.proceed()
 }
 
-// proceed serves what the buffer holds, as far as that is possible now, and returns what
-// it needs to go on.
+// proceed serves buffered commands until it would block, and returns the event to wait for.
 func (c *conn) proceed() need {
 	for {
 		if len(c.rest) > 0 {
@@ -212,7 +208,7 @@ func (c *conn) proceed() need {
 				return c.sendOr(needCalls)
 			}
 			if c.nap == 0 && c.client.HasLeft() {
-				return needEnd // CLIENT PAUSE has outlasted it
+				return needEnd // the client disconnected during CLIENT PAUSE
 			}
 			g.held = false
 			c.nap, c.began = 0, time.Now()
@@ -237,9 +233,9 @@ func (c *conn) proceed() need {
 	}
 }
 
-// endRound sends the replies when the buffer holds no whole command any more.
+// endRound flushes the replies once the buffer holds no complete command.
 func (c *conn) endRound() need {
-	c.tidy() // first, so that CLIENT LIST knows of commands whose replies have arrived
+	c.tidy() // before flushing, so that CLIENT LIST reflects every command that was answered
 	if n := c.sendOr(nothing); n != nothing {
 		return n
 	}
@@ -261,7 +257,7 @@ func (c *conn) endRound() need {
 	return needInput
 }
 
-// tidy gives back what only large pipelines need, and notes what the connection has.
+// trimBuffers frees the memory that only large pipelines need and publishes the buffer sizes.
 func (c *conn) tidy() {
 	clear(c.slab)
 	c.forgetNames()
@@ -277,12 +273,11 @@ func (c *conn) tidy() {
 	c.outputRoom.Store(int64(cap(c.out)))
 }
 
-// send lets the client take the rest. When it has all, the replies that were put
-// together are gone.
+// send writes the unsent bytes. Once all are written, it resets the output buffer.
 func (c *conn) send() need {
 	if c.writingSince.Load() == 0 {
 		c.writing.Store(int64(len(c.rest) + len(c.tail)))
-		c.writingSince.Store(time.Now().UnixNano()) // the monitor ends who does not read
+		c.writingSince.Store(time.Now().UnixNano()) // lets the monitor close clients that do not read
 	}
 	for len(c.rest) > 0 {
 		piece := c.rest[:min(len(c.rest), pieceBytes)]
@@ -290,7 +285,7 @@ func (c *conn) send() need {
 		c.shard.bytesOut.Add(uint64(n))
 		c.rest = c.rest[n:]
 		if n > 0 && len(c.rest) > 0 {
-			c.writingSince.Store(time.Now().UnixNano()) // it reads, however long that takes
+			c.writingSince.Store(time.Now().UnixNano()) // any progress restarts the timeout
 		}
 		switch {
 		case err != nil:
@@ -308,8 +303,7 @@ func (c *conn) send() need {
 	return nothing
 }
 
-// sendOr sends what was put together, and what was pushed. If the client takes it, something else
-// is needed.
+// flushThen sends the buffered replies and push messages. It returns other if everything was written.
 func (c *conn) sendOr(other need) need {
 	if n := c.takePushed(); n != nothing {
 		return n
@@ -320,7 +314,7 @@ func (c *conn) sendOr(other need) need {
 	return other
 }
 
-// flush sends what was put together.
+// flush sends the output buffer.
 func (c *conn) flush() need {
 	if c.rest = c.out; len(c.rest) == 0 {
 		return nothing
@@ -329,18 +323,17 @@ func (c *conn) flush() need {
 }
 
 const (
-	// lingerTime is how long a client may pause that goes on sending after a violation.
+	// lingerTime is how long to wait for further input after a protocol error.
 	lingerTime = 500 * time.Millisecond
-	// lingerBytes is the most that it may send of a request that is too long. It is the longest one that
-	// clients of Redis know: many send all of it before they look at the answer.
+	// lingerBytes is how much of an oversized request is discarded before closing. It is the largest request that Redis
+	// clients send; many send the whole request before reading the reply.
 	lingerBytes = 512 << 20
-	// lingerNoise is the same for anything else, which is no request at all.
+	// lingerGarbageBytes is the same limit for input that is not a valid request.
 	lingerNoise = 256 << 10
 )
 
-// refuse answers a violation of the protocol and ends the connection. What the
-// client is still sending is read and dropped, for closing a socket with unread bytes
-// would take the answer back.
+// rejectRequest replies to a protocol error and starts closing the connection. Further input is read and discarded,
+// because closing a socket with unread data resets it and may lose the reply.
 func (c *conn) refuse() {
 	kind, isOverBudget := "OOM ", errors.As(c.group.err, new(overBudget))
 	if !isOverBudget {
@@ -357,7 +350,7 @@ func (c *conn) refuse() {
 	}
 }
 
-// drop forgets what was read after a violation, and has more of it read.
+// discardInput discards the input read after a protocol error and asks for more.
 func (c *conn) drop() need {
 	if c.linger == nil {
 		if c.wire.CloseWrite() != nil {
@@ -372,7 +365,7 @@ func (c *conn) drop() need {
 	return needInput
 }
 
-// call returns the i-th call of the group, made new.
+// resetCall returns the group's i-th call, initialized for a new command.
 func (c *conn) call(i int, spec *command.Spec, args [][]byte) *command.Call {
 	if i == len(c.calls) {
 		c.calls = append(c.calls, command.NewCall(spec, args, c.proto))

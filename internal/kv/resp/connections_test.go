@@ -19,7 +19,7 @@ import (
 
 const serveVariable = "RINGKV_TEST_SERVE"
 
-// measured is a backend that tells the process's memory.
+// memoryReportingBackend reports the process's memory as used_memory.
 type measured struct{ *fake }
 
 func (measured) Info() []InfoSection {
@@ -29,8 +29,8 @@ func (measured) Info() []InfoSection {
 	return []InfoSection{{"Memory", []InfoField{number("used_memory", m.HeapInuse+m.StackInuse)}}}
 }
 
-// TestServeAlone is the server of the test below, in a process of its own: both ends
-// of so many connections would be more files than one process may open.
+// TestServeAlone is the server for the test below. It runs in a separate process, because both ends of 10,000
+// connections would exceed one process's open file limit.
 func TestServeAlone(t *testing.T) {
 	if os.Getenv(serveVariable) == "" {
 		t.Skip("it is run by TestTenThousandIdleClientsCostLittle")
@@ -40,11 +40,10 @@ func TestServeAlone(t *testing.T) {
 	s := New(Options{Backend: measured{newFake()}})
 	go s.Serve(l) //nolint:errcheck // ends with the process
 	fmt.Println("address", l.Addr())
-	_, _ = io.Copy(io.Discard, os.Stdin) // until the test that started it ends
+	_, _ = io.Copy(io.Discard, os.Stdin) // until the parent test ends
 }
 
-// A node serves 10,000 clients that are silent, and others that are not, and the
-// silent ones cost little.
+// A node serves an active client alongside 10,000 idle ones, which use little memory.
 func TestTenThousandIdleClientsCostLittle(t *testing.T) {
 	const clients = 10_000
 	if most, limited := mostConnections(); limited && most < clients {

@@ -11,40 +11,40 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// A client such as redis-cli --rdb gets all keys in one file:
+// A client such as redis-cli --rdb downloads all keys as an RDB file:
 //
-//	REPLCONF capa eof        it knows that a mark is the end, since nobody knows the length before
+//	REPLCONF capa eof        the client accepts an end marker, as the length is not known in advance
 //	REPLCONF rdb-only 1
-//	SYNC                     $EOF:mark, the file, the mark; then the connection ends
+//	SYNC                     $EOF:mark, the file, the mark; then the connection is closed
 //
-// A goroutine makes the file, piece by piece. A piece belongs to the goroutine as long as the connection
-// has something open, and else to the connection, which has the client take it.
+// A goroutine produces the file in chunks. It owns the current chunk while conn.inFlight is nonzero. Otherwise the
+// connection owns the chunk and sends it.
 
 const (
-	// pieceOfCopy is about how long a piece is.
+	// rdbChunkBytes is the approximate size of a chunk.
 	pieceOfCopy = 256 << 10
-	// markDigits is how long the mark is.
+	// eofMarkLength is the length of the end marker.
 	markDigits = 40
 )
 
-// copying is a file on its way to a client.
+// rdbTransfer is an RDB file being sent to a client.
 type copying struct {
 	conn  *conn
-	taken chan struct{} // holds a token when the client has all that there was
+	taken chan struct{} // signaled when all output so far has been sent
 	ctx   context.Context
 	stop  context.CancelFunc
 	mark  string
 
-	piece []byte // nil: the client has it
-	over  bool   // that was all
+	piece []byte // nil once handed to the socket
+	over  bool   // no more chunks follow
 
-	room []byte // for the next piece; the goroutine's own
+	room []byte // the next chunk; owned by the goroutine
 }
 
-// replConf is what a client has said about itself.
+// replConf holds the options that a client has set with REPLCONF.
 type replConf struct {
 	knowsMark bool
-	replica   bool // it wants to follow
+	replica   bool // the client wants to replicate continuously
 }
 
 // REPLCONF option value [option value ...]
@@ -92,7 +92,7 @@ func sendFile(c *conn, _ [][]byte, r *command.Reply) {
 	go f.run()
 }
 
-// copyOn has the client take what there is of a file, and more of it made.
+// continueRDBTransfer sends the current chunk and requests the next one.
 func (c *conn) copyOn() need {
 	f := c.copying
 	for c.open.Load() == 0 {
@@ -112,7 +112,7 @@ func (c *conn) copyOn() need {
 	return needCalls
 }
 
-// run makes the file. It begins when the client has the replies to what it sent before.
+// run produces the file. It starts once the replies to the client's earlier commands have been sent.
 func (f *copying) run() {
 	s := f.conn.server
 	next := sync.OnceFunc(func() { s.copies.Store(false) })
@@ -130,16 +130,16 @@ func (f *copying) run() {
 	}
 	if err != nil && f.ctx.Err() == nil {
 		s.options.Logger.Warn("RDB transfer to a client did not complete", "client", f.conn.id, "address", f.conn.remote, "error", err)
-		if cap(f.room) == 0 { // it has nothing yet, so it can be told
+		if cap(f.room) == 0 { // nothing has been sent yet, so an error reply is still possible
 			r := command.Reply{Proto: 2}
 			r.Error("ERR failed to create the RDB file: " + err.Error())
 			f.room = r.Buf
-			_ = f.hand() // the client has left otherwise
+			_ = f.hand() // fails only if the client has disconnected
 		}
 	}
 	if f.ctx.Err() == nil {
 		f.over = true
-		next() // who has the whole file may ask for another at once
+		next() // a client that has the whole file may request another immediately
 		f.conn.ended()
 	}
 }
@@ -155,7 +155,7 @@ func (f *copying) Write(b []byte) (int, error) {
 	return len(b), f.hand()
 }
 
-// hand gives the client what there is, and returns when it has taken that.
+// sendChunk hands the buffered data to the connection and waits until it is sent.
 func (f *copying) hand() error {
 	f.piece = f.room
 	f.conn.ended()

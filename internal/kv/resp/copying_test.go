@@ -43,7 +43,7 @@ func TestAClientGetsAFileWhole(t *testing.T) {
 		<-ended
 	}
 
-	gone := dial(t, address) // it takes a part only
+	gone := dial(t, address) // disconnects partway through
 	gone.send(asked)
 	_, err := io.ReadFull(gone.in, make([]byte, 1000))
 	require.NoError(t, err)

@@ -6,10 +6,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// noteSlow notes a call that took long.
+// recordSlow adds a call to the slow log and the latency monitor if it reached their thresholds.
 func (c *conn) noteSlow(call *command.Call, took time.Duration) {
 	if call.Spec == nil {
-		return // another call has taken its place
+		return // the call was superseded; see replaceReply
 	}
 	s := c.server
 	if s.slowlog.isSlow(took) {
@@ -24,12 +24,12 @@ func (c *conn) noteSlow(call *command.Call, took time.Duration) {
 	}
 }
 
-// count adds the group to the statistics.
+// recordGroupStats adds the group to the statistics.
 func (c *conn) count() {
 	now := time.Now()
 	took := now.Sub(c.began)
 	if g := &c.group; !g.waited {
-		// They were executed together, so each has its share of the time.
+		// The calls executed together, so each gets an equal share of the time.
 		share := now.Sub(c.groupBegan) / time.Duration(max(g.size, 1))
 		if s := c.server; s.slowlog.isSlow(share) || s.latency.isSlow(share) {
 			for _, call := range c.calls[:g.size] {

@@ -10,11 +10,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// whereabouts is in which database a client works.
+// databaseState holds a client's selected database.
 type whereabouts struct {
-	// database belongs to the connection's driver; any goroutine may look at it.
+	// database is written by the connection's driver. Any goroutine may read it.
 	database atomic.Int32
-	// names is room for the stored names of the keys in the commands that are being served.
+	// keyBuf backs the stored key names of the commands being served.
 	names []byte
 }
 
@@ -28,7 +28,7 @@ var (
 	flushSpec, flushZero = catalog.Commands.Lookup([]byte("flushdb")), catalog.Commands.Lookup([]byte("ringkv.flushdb"))
 )
 
-// databases returns how many there are.
+// databases returns the number of databases.
 func (s *Server) databases() int {
 	if s.options.Backend.Format() < formats.Databases {
 		return 1
@@ -36,7 +36,7 @@ func (s *Server) databases() int {
 	return ring.Databases
 }
 
-// inDatabase returns the database of the next command: inside MULTI a SELECT before it counts already.
+// currentDatabase returns the database of the next command. Inside MULTI it accounts for queued SELECT commands.
 func (c *conn) inDatabase() int {
 	if c.multi != nil {
 		return c.multi.database
@@ -44,8 +44,8 @@ func (c *conn) inDatabase() int {
 	return int(c.database.Load())
 }
 
-// enter makes of what a client asks for, and may, what the backend executes in the client's database. It
-// returns nil and makes the refusal if there is no such thing, and nil for nil.
+// translate converts an authorized command into the command that the backend executes in the client's database. If that
+// is impossible, it sets c.rejection and returns nil. A nil spec is passed through.
 func (c *conn) enter(spec *command.Spec, args [][]byte) (*command.Spec, [][]byte) {
 	if spec == nil {
 		return nil, args
@@ -55,7 +55,7 @@ func (c *conn) enter(spec *command.Spec, args [][]byte) (*command.Spec, [][]byte
 	case spec == moveSpec:
 		to, ok := command.DatabaseArg(args[2], "", new(command.Reply))
 		if !ok || to == database || c.port.cluster {
-			return spec, args // the handler says what is wrong
+			return spec, args // the handler reports the error
 		}
 		if problem := c.mayEnter(to); problem != "" {
 			c.refusal.Error(problem)
@@ -67,7 +67,7 @@ func (c *conn) enter(spec *command.Spec, args [][]byte) (*command.Spec, [][]byte
 	case spec == swapSpec:
 		return c.enterSwap(layout, args)
 	case spec.Scope == command.Connection && spec != watchSpec:
-		layout, database = ring.Spread, 0 // they see keys as the client does
+		layout, database = ring.Spread, 0 // handlers use the client's key names
 	case layout.IsWhole(database) && !c.port.cluster && spec.Flags&command.WholeDatabase != 0 && (c.free || !slices.Contains(namingCommands, spec)):
 		return command.InDatabase(database, spec, args)
 	case spec == flushSpec && c.server.databases() > 1:
@@ -77,7 +77,7 @@ func (c *conn) enter(spec *command.Spec, args [][]byte) (*command.Spec, [][]byte
 	names, problem := spec.Enter(layout, database, args, c.names)
 	c.names = names
 	if problem != "" && c.port.cluster && c.server.options.Backend.Format() >= formats.Databases {
-		return spec, args // kvctl import names keys as they are stored
+		return spec, args // kvctl import uses stored key names
 	}
 	if problem != "" {
 		c.refusal.Error(problem)
@@ -89,19 +89,19 @@ func (c *conn) enter(spec *command.Spec, args [][]byte) (*command.Spec, [][]byte
 	return spec, args
 }
 
-// showAsked makes a call what the client has asked for: that is counted and shown.
+// restoreOriginalCommand replaces a call's internal command with the one that the client sent, for statistics and logs.
 func showAsked(call *command.Call) {
 	if s := call.Spec; s != nil && s.Flags&command.Internal != 0 {
 		call.Spec, call.Args = command.Asked(s, call.Args)
 	}
 }
 
-// isBarrier tells whether a command is about all keys, or may be about any: a script can make up their names.
+// isBarrier reports whether a command affects all keys or may affect any key, as a script that computes key names does.
 func (c *conn) isBarrier(spec *command.Spec, args [][]byte) bool {
 	return !spec.HasKeys() || spec.Flags&command.WholeDatabase != 0 || spec.ReachesOut != nil && !c.port.cluster && spec.ReachesOut(spec, args)
 }
 
-// forgetNames gives the room of names back when their commands are done.
+// resetKeyBuf resets keyBuf once the commands that use it have finished.
 func (c *conn) forgetNames() {
 	if c.names = c.names[:0]; cap(c.names) > keepOutput {
 		c.names = nil
@@ -122,7 +122,7 @@ func selectDB(c *conn, args [][]byte, r *command.Reply) {
 	r.OK()
 }
 
-// mayEnter returns the error reply if the client cannot use a database.
+// checkDatabase returns an error reply if the client cannot use database, and "" otherwise.
 func (c *conn) mayEnter(database int) (problem string) {
 	switch {
 	case database == 0:
@@ -137,14 +137,14 @@ func (c *conn) mayEnter(database int) (problem string) {
 	return ""
 }
 
-// selectLater has the commands after a queued SELECT be about its database.
+// queueSelect makes a queued SELECT apply to the commands queued after it.
 func (t *transaction) selectLater(c *conn, args [][]byte) {
 	if database, ok := command.DatabaseArg(args[1], "", new(command.Reply)); ok && c.mayEnter(database) == "" {
 		t.database = database
 	}
 }
 
-// MOVE key db, where it cannot be done; see enter.
+// MOVE key db. This handler only reports errors; translate rewrites a valid MOVE.
 func move(c *conn, args [][]byte, r *command.Reply) {
 	database, ok := command.DatabaseArg(args[2], "", r)
 	switch {
@@ -156,7 +156,7 @@ func move(c *conn, args [][]byte, r *command.Reply) {
 	}
 }
 
-// enterSwap makes of SWAPDB what the backend executes, or returns nil and makes the refusal.
+// translateSwap converts SWAPDB into the backend's command, or sets c.rejection and returns nil.
 func (c *conn) enterSwap(layout ring.Layout, args [][]byte) (*command.Spec, [][]byte) {
 	if c.port.cluster {
 		c.refusal.Error("ERR SWAPDB is not allowed in cluster mode")

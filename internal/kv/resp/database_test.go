@@ -10,7 +10,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// script sends lines one by one, each with the reply that is expected, in which blanks stand for ends of lines.
+// expectReplies takes pairs of a command and its expected reply, in which spaces stand for CRLF, and runs them in
+// order.
 func script(c *client, lines ...string) {
 	c.t.Helper()
 	for i := 0; i < len(lines); i += 2 {
@@ -29,7 +30,7 @@ func TestEachDatabaseHasItsOwnKeys(t *testing.T) {
 		"DBSIZE", ":2",
 		"KEYS k*", "*1 $1 k",
 		"SCAN 0 MATCH k", "*2 $1 0 *1 $1 k",
-		"SET k one\r\nKEYS k\r\nDEL other\r\nRANDOMKEY", "+OK *1 $1 k :1 $1 k", // in this order, also when they come together
+		"SET k one\r\nKEYS k\r\nDEL other\r\nRANDOMKEY", "+OK *1 $1 k :1 $1 k", // in order, even when pipelined
 		"COPY k k DB 2", ":1",
 		"MOVE k 2", ":0",
 		"RENAME k k2", "+OK",
@@ -65,7 +66,7 @@ func TestCommandsOfATransactionAreAboutTheDatabaseOfTheirTime(t *testing.T) {
 	)
 }
 
-// older is a cluster in which not all nodes know databases.
+// oldFormatBackend simulates a cluster in which some nodes do not support databases.
 type older struct{ *fake }
 
 func (older) Format() int { return formats.Databases - 1 }
@@ -127,7 +128,7 @@ func TestDatabasesAreExchangedAsInRedis(t *testing.T) {
 	dial(t, clustered).do("SWAPDB 0 1", "-ERR SWAPDB is not allowed in cluster mode\r\n")
 }
 
-// TestDatabase0CanBeWhole: clients see no difference, and it is not mixed up with the others.
+// Storing database 0 in one partition is invisible to clients, and keeps it separate from the other databases.
 func TestDatabase0CanBeWhole(t *testing.T) {
 	b := newFake()
 	b.layout = ring.Whole

@@ -26,18 +26,18 @@ func TestAllCommandsOfCollectionsAreCompared(t *testing.T) {
 		made[strings.ToLower(c.command()[0])] = true
 	}
 	for _, s := range catalog.Commands.All() {
-		// Those that may wait are compared by TestWhatMayWaitAnswersAsInRedis.
+		// TestBlockingCommandsInMultiMatchRedis covers the blocking commands.
 		if slices.Contains([]string{"hash", "list", "set", "sorted-set"}, s.Group) && !s.AwaitsElements() {
 			require.True(t, made[s.Name], s.Name)
 		}
 	}
 }
 
-// learnDumps makes a payload of each type in each of the forms that Redis has for it.
+// captureCollectionDumps captures a DUMP payload for each type in each of its Redis encodings.
 func (d *differential) learnDumps(t *testing.T) {
 	for _, makes := range []struct {
 		command string
-		each    string // of the arguments, where %d is a number
+		each    string // template for each element's arguments; %d is a number
 	}{
 		{"HSET", "field%d %d"}, {"RPUSH", "%d"}, {"SADD", "%d"}, {"SADD", "member%d"}, {"ZADD", "%d member%d"}, {"ZADD", "0.%d member%d"},
 	} {
@@ -57,7 +57,7 @@ func (d *differential) learnDumps(t *testing.T) {
 	d.learnDump(t, "ZADD", "k", "inf", "a", "-inf", "b", "1e300", "")
 }
 
-// commandsOf returns the names of all commands that a server has, in capitals.
+// commandsOf returns the uppercase names of a server's commands.
 func commandsOf(t *testing.T, c *client) []string {
 	c.send("COMMAND LIST\r\n")
 	reply, err := readReply(c.in, false)
@@ -65,8 +65,8 @@ func commandsOf(t *testing.T, c *client) []string {
 	return strings.Fields(strings.ToUpper(reply))
 }
 
-// known leaves out the commands that one of the servers does not have, and AUTH: Redis 7.2 does not
-// answer a wrong password among other commands at all.
+// supportedByBoth filters out commands that either server lacks. It also drops AUTH, because Redis 7.2 does not reply
+// to a wrong password in a pipeline.
 func (d *differential) known(t *testing.T, command func() []string) func() []string {
 	ours, theirs := commandsOf(t, d.ours), commandsOf(t, d.theirs)
 	return func() []string {

@@ -12,9 +12,8 @@ func TestPlacesAndCountersAreThoseOfRedis(t *testing.T) {
 	})
 }
 
-// places makes random commands about places and about counters of different elements. Redis looks
-// a member up before it has read all options, so of two things that are wrong it may name the other
-// one: there is one at most.
+// geoGenerator generates random geospatial and HyperLogLog commands. Each has at most one mistake: Redis looks up a
+// member before parsing all options, so with two mistakes it might report the other one.
 type places struct{ *generator }
 
 func (g places) command() []string {
@@ -50,7 +49,7 @@ func (g places) command() []string {
 	)()
 }
 
-// point is near others, or anywhere.
+// point returns coordinates, usually close to the other points.
 func (g places) point() []string {
 	around := pick(g.generator, 1.0, 1.0, 1.0, 170.0)
 	text := func(f float64) string { return strconv.FormatFloat(f, 'f', -1, 64) }

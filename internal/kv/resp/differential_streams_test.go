@@ -10,8 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestStreamsAreThoseOfRedis. Not compared: IDs that come from a clock, and what only a wait or a later
-// version than 7.0 tells.
+// Not compared: IDs derived from the clock, blocking reads, and fields added after Redis 7.0.
 func TestStreamsAreThoseOfRedis(t *testing.T) {
 	compareReplies(t, *differentialCommands/50, streamNames, func(d *differential) func() []string {
 		for i := range 3 {
@@ -23,7 +22,8 @@ func TestStreamsAreThoseOfRedis(t *testing.T) {
 
 var streamNames = []string{"{x}0", "{x}1", "{x}2"}
 
-// learnStream takes the payload of a stream with so many entries, of which some were deleted, and a group.
+// captureStreamDump captures the DUMP payload of a stream with the given number of entries, a deleted entry and a
+// consumer group.
 func (d *differential) learnStream(t *testing.T, entries int) {
 	var lines []byte
 	for i := range entries {
@@ -44,10 +44,10 @@ func (d *differential) learnStream(t *testing.T, entries int) {
 	d.learnDump(t, "TYPE", "k")
 }
 
-// streamCommands makes random commands about streams, most of them sensible.
+// streamGenerator generates random stream commands, most of them valid.
 type streamCommands struct {
 	*generator
-	last int // the highest ID is about there
+	last int // approximately the highest ID
 }
 
 func (g *streamCommands) id() string {
@@ -157,18 +157,18 @@ func (g *streamCommands) add() []string {
 	return args
 }
 
-// withoutCounts is a reply to XINFO without what versions count in other ways: consumers that got nothing,
-// what a group has got of a stream that was trimmed, and the nodes of the radix tree.
+// withoutCounts removes the XINFO fields that differ between versions: consumers that received nothing, a group's
+// progress in a trimmed stream, and the size of the radix tree.
 func withoutCounts(reply string) string { return counted.ReplaceAllString(reply, "") }
 
-// withoutIdle is a reply to XPENDING without for how long consumers have had something.
+// withoutIdle removes the idle times from an XPENDING reply.
 func withoutIdle(reply string) string { return idleSince.ReplaceAllString(reply, "$1") }
 
 var idleSince = regexp.MustCompile(`(\$\d+\r\nc\d\r\n):\d+`)
 
 var counted = regexp.MustCompile(`(consumers|entries-read|lag|radix-tree-keys|radix-tree-nodes)\r\n(:-?\d+|\$-1|_)`)
 
-// TestRedisRestoresStreams that were dumped here, and checks them in depth.
+// Redis restores streams dumped by ringkv, with deep payload validation enabled.
 func TestRedisRestoresStreams(t *testing.T) {
 	_, address := start(t, newFake(), Options{})
 	ours, theirs := dial(t, address), dial(t, startRedis(t))

@@ -51,8 +51,7 @@ func startRedis(t *testing.T, options ...string) string {
 	return address
 }
 
-// readReply reads one reply as it came. With sorted, the elements of its arrays are
-// put in order, and the pairs of its maps.
+// readReply reads one raw reply. If sorted is set, it sorts the elements of arrays and the pairs of maps.
 func readReply(in *bufio.Reader, sorted bool) (string, error) {
 	line, err := in.ReadString('\n')
 	if err != nil {
@@ -104,14 +103,13 @@ func appendCommand(b []byte, args []string) []byte {
 	return append(b, "\r\n"...)
 }
 
-// Not compared: SCAN with a negative cursor, which Redis takes for a large one;
-// COMMAND GETKEYS with a lone name, whose arity Redis 7.2 has corrected; and what
-// says who the server is. What is compared but may differ: allowances.
+// Not compared: SCAN with a negative cursor, which Redis treats as a large one; COMMAND GETKEYS with only a name, whose
+// arity Redis 7.2 corrected; and replies that identify the server. See also allowedDifferences.
 func TestRepliesAreThoseOfRedis(t *testing.T) {
 	compareReplies(t, *differentialCommands, stringNames, func(d *differential) func() []string { return d.generator.command })
 }
 
-// compareReplies compares the replies to so many commands, on keys with these names.
+// compareReplies compares the replies to the given number of commands, using keys from names.
 func compareReplies(t *testing.T, commands int, names []string, generate func(*differential) func() []string) {
 	n := seed(t)
 	if testing.Short() {
@@ -120,7 +118,7 @@ func compareReplies(t *testing.T, commands int, names []string, generate func(*d
 	for protocol := 2; protocol <= 3; protocol++ {
 		t.Run(fmt.Sprint("RESP", protocol), func(t *testing.T) {
 			if *differentialAddress == "" {
-				t.Parallel() // each with servers of its own
+				t.Parallel() // each subtest has its own servers
 			}
 			d := newDifferential(t, protocol, n)
 			d.generator.names = names
@@ -135,10 +133,10 @@ func compareReplies(t *testing.T, commands int, names []string, generate func(*d
 // differential sends the same commands to ringkv and to Redis.
 type differential struct {
 	generator    *generator
-	command      func() []string // the next one
+	command      func() []string // generates the next command
 	ours, theirs *client
 	out          []byte
-	differences  int // that were found
+	differences  int // found so far
 }
 
 // newDifferential connects to two empty servers.
@@ -168,7 +166,7 @@ func newDifferential(t *testing.T, protocol int, seed uint64) *differential {
 	return d
 }
 
-// learnDump has Redis make a key called k, and takes its payload for RESTORE.
+// captureDump runs a command that creates the key k in Redis, and saves its DUMP payload for RESTORE.
 func (d *differential) learnDump(t *testing.T, command ...string) {
 	var replies [3]string
 	d.theirs.send(string(appendCommand(appendCommand(appendCommand(nil, command), []string{"DUMP", "k"}), []string{"DEL", "k"})))
@@ -182,8 +180,8 @@ func (d *differential) learnDump(t *testing.T, command ...string) {
 	d.generator.dumps = append(d.generator.dumps, strings.TrimSuffix(payload, "\r\n"))
 }
 
-// batch compares the replies to some random commands and returns their number;
-// done is how many went before.
+// batch compares the replies to a batch of random commands and returns its size. done is the number of commands
+// compared so far.
 func (d *differential) batch(t *testing.T, done int) int {
 	var batch [][]string
 	d.out = d.out[:0]
@@ -196,11 +194,10 @@ func (d *differential) batch(t *testing.T, done int) int {
 		add(args)
 		switch name := strings.ToUpper(args[0]); {
 		case name == "SET" && len(args) > 3:
-			// Redis deletes what it was told to let expire in the past when
-			// it is looked at.
+			// Redis deletes a key whose expiry is in the past only when it is accessed.
 			add([]string{"GET", args[1]})
 		case name == "SPOP" && len(args) > 1:
-			add([]string{"DEL", args[1]}) // each has taken others out
+			add([]string{"DEL", args[1]}) // the servers popped different members
 		}
 	}
 	for _, c := range []*client{d.ours, d.theirs} {
@@ -216,7 +213,7 @@ func (d *differential) batch(t *testing.T, done int) int {
 		require.NoError(t, err)
 		if ours != theirs && !allowed(args, ours, theirs) && !differs {
 			t.Errorf("command %d: %.300q\nours:  %.300q\nRedis: %.300q", done+i, args, ours, theirs)
-			differs = true // and so may what comes after it
+			differs = true // later replies may differ as a result
 		}
 	}
 	if differs {
@@ -228,8 +225,8 @@ func (d *differential) batch(t *testing.T, done int) int {
 	return len(batch)
 }
 
-// Not compared: a zero byte in an inline command, for which Redis waits for ever, and what is too
-// long, of which more is said here.
+// Not compared: a zero byte in an inline command, on which Redis hangs, and oversized input, for which ringkv's errors
+// are more detailed.
 func TestMalformedInputIsAnsweredAsByRedis(t *testing.T) {
 	redisAddress := startRedis(t)
 	_, address := start(t, newFake(), Options{})

@@ -1,21 +1,18 @@
-// Package resp is a server for the Redis protocol, versions 2 and 3, and inline
-// commands.
+// Package resp implements a server for the Redis protocol: RESP2, RESP3 and inline commands.
 //
-// A few loops (see loop) serve all connections. Each reads what its sockets have, parses
-// all complete commands, gives those of all its clients to the Backend as one batch, and
-// writes all replies of a client with one call. The parser leaves arguments where they
-// were read, so between the socket and the backend nothing is copied or allocated per
-// command. What a connection does with its bytes never waits (see conn); one with TLS,
-// which no loop can read, has a goroutine that waits for it.
+// A few event loops (see loop) serve all connections. Each loop reads from its ready sockets, parses all complete
+// commands, submits the commands of all its clients to the Backend as one batch, and sends each client's replies in one
+// write. The parser leaves arguments in the read buffer, so nothing is copied or allocated per command between the
+// socket and the backend. A connection is a non-blocking state machine (see conn). TLS connections, which a loop cannot
+// read, each run on their own goroutine.
 //
-// What holds for one connection:
+// Each connection has these guarantees:
 //
-//   - Replies come in the order of the commands.
+//   - Replies are sent in command order.
 //   - Commands whose keys are in the same partition take effect in order,
 //     pipelined or not (see order.go).
-//   - Memory is bounded by what the client has really sent and is owed, and by the
-//     limits in Options; no announced length is believed.
+//   - Memory use is bounded by the data actually received, the pending output,
+//     and the limits in Options. Announced lengths are never trusted.
 //
-// Commands of command.Connection scope are answered here, from a table by full
-// name (handlers.go); all others by the Backend.
+// Commands of command.Connection scope are executed in this package (see handlers.go). The Backend executes all others.
 package resp

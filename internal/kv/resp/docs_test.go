@@ -15,7 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// docsDiffer are the commands that COMMAND DOCS describes otherwise than Redis 7.0 does.
+// docsDiffer lists the commands whose COMMAND DOCS differ from Redis 7.0.
 var docsDiffer = map[string]string{
 	"set":                     "takes IFEQ",
 	"setnx":                   "is deprecated in 7.2",
@@ -65,8 +65,8 @@ var docsDiffer = map[string]string{
 
 const groupNames = "calls a group group since 7.2"
 
-// inBlocks: a word such as COUNT belongs to the block of all that follows it, where that of Redis
-// belongs to the first argument there.
+// inBlocks means that a token such as COUNT belongs to the block that follows it, whereas Redis attaches it to the
+// block's first argument.
 const inBlocks = "has its words before blocks"
 
 func TestDocsAreThoseOfRedis(t *testing.T) {
@@ -87,8 +87,8 @@ func TestDocsAreThoseOfRedis(t *testing.T) {
 	}
 }
 
-// documented is what COMMAND DOCS says of a command: without the history, which only
-// Redis tells, and of texts only that they are there.
+// normalizedDocs returns a command's COMMAND DOCS without the history, which only Redis has, and with free text reduced
+// to its presence.
 func documented(t *testing.T, c *redis.Client, name string) map[string]any {
 	reply, err := c.Do(context.Background(), "COMMAND", "DOCS", name).Slice()
 	require.NoError(t, err)
@@ -104,7 +104,7 @@ func documented(t *testing.T, c *redis.Client, name string) map[string]any {
 	}
 	out["arguments"] = shapes(out["arguments"])
 	if out["subcommands"] != nil {
-		out["subcommands"] = true // each is compared by itself
+		out["subcommands"] = true // compared separately
 	}
 	return out
 }
@@ -127,7 +127,7 @@ func TestRedisCLIHelpsWithWhatTheServerDocuments(t *testing.T) {
 	}
 }
 
-// shapes describes arguments without what only Redis tells: since when there is one.
+// argumentShapes describes arguments without the version that added them, which only Redis reports.
 func shapes(arguments any) string {
 	if arguments == nil {
 		return ""

@@ -35,11 +35,11 @@ func seed(t testing.TB) uint64 {
 	return n
 }
 
-// fake is a backend with one store and no log.
+// fakeBackend is a backend with one store and no log.
 type fake struct {
 	store    *store.Store
 	now      func() int64
-	contexts chan *command.Context // not a sync.Pool: allocations are counted
+	contexts chan *command.Context // not a sync.Pool, because tests count allocations
 	before   func(*command.Call)   // called for each call; may be nil
 	layout   ring.Layout
 }
@@ -113,8 +113,7 @@ func (f *fake) Setting(name string) string {
 	return string(f.store.Document(store.Settings, name))
 }
 
-// hideSockets makes start give the server connections that no loop takes, as those with
-// TLS are.
+// hideSockets makes startServer wrap its connections so that, like TLS connections, they bypass the event loops.
 var hideSockets bool
 
 type hidingListener struct{ net.Listener }
@@ -124,7 +123,7 @@ func (l hidingListener) Accept() (net.Conn, error) {
 	return struct{ net.Conn }{c}, err
 }
 
-// start serves the backend on a loopback port until the test ends.
+// startServer serves the backend on a loopback port until the test ends.
 func start(t testing.TB, b Backend, o Options) (*Server, string) {
 	t.Helper()
 	o.Backend = b

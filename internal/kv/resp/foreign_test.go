@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// logged is a log that a test reads while the server writes it.
+// syncLog is a log buffer that is safe for concurrent use.
 type logged struct {
 	mu   sync.Mutex
 	text bytes.Buffer
@@ -29,7 +29,7 @@ func (l *logged) String() string {
 	return l.text.String()
 }
 
-// What the browser of somebody who reads a hostile page can be made to send.
+// A malicious web page can make a browser send these requests.
 func TestAnHTTPRequestExecutesNothing(t *testing.T) {
 	log := &logged{}
 	_, address := start(t, newFake(), Options{Logger: slog.New(slog.NewTextHandler(log, nil))})
@@ -56,7 +56,7 @@ func TestAnHTTPRequestExecutesNothing(t *testing.T) {
 	c := dial(t, address)
 	c.send("SET before 1\r\nPOST / HTTP/1.1\r\nSET x 1\r\n")
 	c.expect("+OK\r\n")
-	other.do("MGET before x", "*2\r\n$1\r\n1\r\n$-1\r\n") // what came before was executed, as in Redis
+	other.do("MGET before x", "*2\r\n$1\r\n1\r\n$-1\r\n") // earlier commands were executed, as in Redis
 	require.Equal(t, 1, strings.Count(log.String(), "HTTP request"), "once a minute is enough: %s", log)
 	require.NotContains(t, other.ask("COMMAND LIST"), "post")
 	other.do("COMMAND INFO post host:", "*2\r\n$-1\r\n$-1\r\n")

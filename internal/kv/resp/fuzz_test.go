@@ -12,9 +12,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// scripted is a client that has sent all it will ever send.
+// scriptedConn is a connection with fixed input.
 type scripted struct {
-	net.Conn // for what is not used
+	net.Conn // nil; supplies the unused methods
 	in       *bytes.Reader
 	out      bytes.Buffer
 }
@@ -27,8 +27,7 @@ func (*scripted) RemoteAddr() net.Addr             { return &net.TCPAddr{} }
 func (*scripted) SetReadDeadline(time.Time) error  { return nil }
 func (*scripted) SetWriteDeadline(time.Time) error { return nil }
 
-// FuzzServer sends any bytes. Whatever comes, what goes back is well-formed, and the
-// connection ends when the client's does.
+// FuzzServer checks that any input produces well-formed replies, and that the connection ends at EOF.
 func FuzzServer(f *testing.F) {
 	for _, input := range []string{
 		"MULTI\r\nSET k 1\r\nINCR k\r\nEXEC\r\nGET k\r\n", "WATCH a b\r\nMULTI\r\nHELLO 3\r\nGET a\r\nPING\r\nEXEC\r\nUNWATCH\r\n",
@@ -42,7 +41,7 @@ func FuzzServer(f *testing.F) {
 	f.Fuzz(func(t *testing.T, input []byte) {
 		for _, word := range []string{"pause", "range", "setbit", "bitfield", "bitop", "kill", "config", "sleep"} {
 			if strings.Contains(strings.ToLower(string(input)), word) {
-				return // they concern others, or take time or half a gigabyte
+				return // these affect other clients, are slow, or allocate half a gigabyte
 			}
 		}
 		client := &scripted{in: bytes.NewReader(input)}

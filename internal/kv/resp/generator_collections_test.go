@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// collections makes random commands about hashes, lists, sets and sorted sets, most of them
-// sensible. Each type has keys of its own, and now and then a command gets one of another type. All
-// are in one slot, so that SORT may read keys that it finds.
+// collectionGenerator generates random commands on hashes, lists, sets and sorted sets, most of them valid. Each type
+// has its own keys, but a command occasionally gets a key of another type. All keys are in one slot, so that SORT can
+// read the keys that its patterns match.
 type collections struct{ *generator }
 
-// collectionNames are the names of keys that may have a value of any type. Beside them there are
-// sorted sets with equal scores, see scored.
+// collectionNames lists the keys that may hold any type. There are also sorted sets with equal scores; see
+// sortedSetKey.
 var collectionNames = []string{
 	"{x}hash0", "{x}hash1", "{x}hash2", "{x}list0", "{x}list1", "{x}list2", "{x}set0", "{x}set1", "{x}set2",
 	"{x}scores0", "{x}scores1", "{x}scores2", "{x}text", "{x}",
@@ -26,8 +26,8 @@ func (g collections) command() []string {
 		return g.waiting()
 	}
 	args := pick(g.generator, g.hash, g.list, g.set, g.sortedSet, g.general)()
-	switch n := g.IntN(60); { // arguments too many or too few
-	case strings.HasSuffix(args[0], "SCAN"): // it has to be a whole one
+	switch n := g.IntN(60); { // too many or too few arguments
+	case strings.HasSuffix(args[0], "SCAN"): // must remain a full scan
 	case n == 0:
 		args = args[:1+g.IntN(len(args))]
 	case n == 1:
@@ -39,7 +39,7 @@ func (g collections) command() []string {
 	return args
 }
 
-// of is a key of that type, most of the time.
+// keyOf usually returns a key of the given type.
 func (g collections) of(kind string) string {
 	if g.IntN(30) == 0 {
 		return g.key()
@@ -54,7 +54,7 @@ func (g collections) several(kind string) (keys []string) {
 	return keys
 }
 
-// counted is keys with their number before them.
+// withCount prefixes keys with their count, which is occasionally wrong.
 func (g collections) counted(keys []string) []string {
 	n := strconv.Itoa(len(keys))
 	if g.IntN(25) == 0 {
@@ -63,8 +63,8 @@ func (g collections) counted(keys []string) []string {
 	return append([]string{n}, keys...)
 }
 
-// element is a short one as a rule, and often one that was there before. No two are the same up to
-// a zero byte, where SORT ALPHA would order them by chance.
+// element returns an element that is usually short and often repeated. No two elements are equal up to a zero byte,
+// because SORT ALPHA would order those arbitrarily.
 func (g collections) element() string {
 	switch g.IntN(25) {
 	case 0:
@@ -79,7 +79,7 @@ func (g collections) element() string {
 	return strconv.Itoa(g.IntN(1 + g.IntN(400)))
 }
 
-// elements are so many now and then that a collection is no small one any more.
+// elements returns a few elements, or occasionally enough to exceed the compact encodings.
 func (g collections) elements() (all []string) {
 	n := 1 + g.IntN(4)
 	if g.IntN(15) == 0 {
@@ -91,12 +91,12 @@ func (g collections) elements() (all []string) {
 	return all
 }
 
-// times is how often something is done, as a word.
+// count returns a count argument.
 func (g collections) times() string {
 	return pick(g.generator, "0", "1", "2", "3", "10", "1000", "-1", "-3", "x", strconv.Itoa(g.IntN(100)))
 }
 
-// place is an index into a collection.
+// position returns an index into a collection.
 func (g collections) place() string {
 	if g.IntN(20) == 0 {
 		return g.integer()
@@ -104,12 +104,12 @@ func (g collections) place() string {
 	return g.near()
 }
 
-// near is no number that Redis cuts to its last 32 bits, as some commands do.
+// smallIndex returns an index that fits in 32 bits, because some Redis commands truncate larger ones.
 func (g collections) near() string {
 	return strconv.Itoa(g.IntN(1+g.IntN(200)) * pick(g.generator, 1, -1))
 }
 
-// some takes each of the options or leaves it out.
+// maybe returns a random subset of options.
 func (g collections) some(options ...[]string) (chosen []string) {
 	for _, o := range options {
 		if g.IntN(3) == 0 {
@@ -122,8 +122,8 @@ func (g collections) some(options ...[]string) (chosen []string) {
 	return chosen
 }
 
-// general are commands on keys of any type, and scans of a whole collection: where one of them
-// stops in the middle is up to the server.
+// general returns a command for keys of any type, or a full scan of a collection. Partial scans are avoided because
+// each server chooses where to stop.
 func (g collections) general() []string {
 	k := g.key()
 	return pick(g.generator,
@@ -154,8 +154,8 @@ func (g collections) general() []string {
 	)()
 }
 
-// sort leaves out what Redis orders by chance: by equal weights that are words, and a limit where
-// nothing is ordered. What is stored is ordered as words: see allowances for numbers.
+// sort returns a SORT command. It avoids cases that Redis orders arbitrarily: equal alphabetic weights, and LIMIT
+// without an order. Stored results are sorted with ALPHA; see allowedDifferences for numbers.
 func (g collections) sort() []string {
 	name := pick(g.generator, "SORT", "SORT", "SORT_RO")
 	args := []string{name, g.of(pick(g.generator, "list", "set", "scores"))}
@@ -180,7 +180,7 @@ func (g collections) sort() []string {
 	return append(args, store...)
 }
 
-// unordered tells whether the elements of the reply may come in any order.
+// unordered reports whether the elements of the reply may be in any order.
 func unordered(args []string) bool {
 	switch strings.ToUpper(args[0]) {
 	case "KEYS", "SCAN", "SMEMBERS", "SINTER", "SUNION", "SDIFF", "SSCAN", "HKEYS", "HVALS", "HGETALL", "HSCAN", "ZSCAN":

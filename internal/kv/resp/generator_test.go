@@ -7,14 +7,13 @@ import (
 	"strings"
 )
 
-// generator makes random commands, most of them sensible.
+// generator generates random commands, most of them valid.
 type generator struct {
 	*rand.Rand
-	base int64 // seconds since the epoch, from which absolute times are made
-	// tag is added to every key: where keys that belong together must lie in
-	// one slot, it has braces.
+	base int64 // Unix seconds; the base of absolute times
+	// tag is a hash tag that is appended to every key if all keys must be in one slot.
 	tag string
-	// names are those of the keys.
+	// names lists the key names.
 	names []string
 	// dumps are payloads for RESTORE.
 	dumps []string
@@ -22,12 +21,12 @@ type generator struct {
 
 func pick[T any](g *generator, from ...T) T { return from[g.IntN(len(from))] }
 
-// stringNames are the names of keys where all values are strings.
+// stringNames lists the keys for tests that store only strings.
 var stringNames = []string{"a", "b", "c", "k{x}", "", "\x00\xff\r\n", "key:1", "key:2", "[", "nine"}
 
 func (g *generator) key() string { return g.named(pick(g, g.names...)) }
 
-// named is the key of that name.
+// named returns name with the hash tag, if any.
 func (g *generator) named(name string) string {
 	if g.tag == "" || strings.HasPrefix(name, g.tag) {
 		return name
@@ -35,7 +34,7 @@ func (g *generator) named(name string) string {
 	return strings.NewReplacer("{", "(", "}", ")").Replace(name) + g.tag
 }
 
-// extra is an argument too many. It may be taken for a key.
+// extra returns a surplus argument, which a command may interpret as a key.
 func (g *generator) extra() string {
 	if g.tag != "" {
 		return g.key()
@@ -82,12 +81,12 @@ func (g *generator) index() string {
 	return strconv.Itoa(g.IntN(60) - 30)
 }
 
-// Relative and absolute times are so far apart that the order of any two does not
-// depend on when exactly a server looked at its clock.
+// Relative and absolute times are far enough apart that their order does not depend on when exactly a server reads its
+// clock.
 func (g *generator) seconds() string {
 	s := pick(g, "100", "1000", "10000", "100", "1000", g.integer())
 	if n, err := strconv.Atoi(s); err == nil && n > 0 && n < 100 {
-		return "100" // else it would be over while the two are compared
+		return "100" // a shorter TTL could expire during the comparison
 	}
 	return s
 }
@@ -227,11 +226,11 @@ func (g *generator) command() []string {
 	if g.IntN(400) == 0 {
 		args = []string{pick(g, "FLUSHALL", "flushdb"), pick(g, "SYNC", "ASYNC", "BAD")}
 	}
-	if g.IntN(100) == 0 && g.tag == "" { // a cluster's scan begins with one partition
+	if g.IntN(100) == 0 && g.tag == "" { // in a cluster, the first page covers only one partition
 		args = append([]string{"SCAN", "0", "COUNT", "1000"}, pick(g, nil, []string{"MATCH", "k*"}, []string{"TYPE", "string"}, []string{"TYPE", "list"})...)
 	}
 	if args[0] != "SCAN" && args[0] != "COMMAND" && args[0] != "HELLO" {
-		switch g.IntN(60) { // arguments too many or too few
+		switch g.IntN(60) { // too many or too few arguments
 		case 0:
 			args = args[:1+g.IntN(len(args))]
 		case 1:
@@ -331,7 +330,7 @@ func (g *generator) restoreOptions() (o []string) {
 	return o
 }
 
-// dump is a payload for RESTORE, now and then a damaged one.
+// dump returns a payload for RESTORE, occasionally corrupted.
 func (g *generator) dump() string {
 	b := []byte(pick(g, g.dumps...))
 	switch g.IntN(8) {

@@ -31,7 +31,7 @@ func (g collections) fields() (all []string) {
 	return all
 }
 
-// fieldExpiry is a command of Redis 7.4.
+// fieldExpiry returns a hash field expiry command, added in Redis 7.4.
 func (g collections) fieldExpiry() []string {
 	names := g.elements()
 	fields := append([]string{"FIELDS"}, g.counted(names)...)
@@ -53,7 +53,7 @@ func (g collections) fieldExpiry() []string {
 	return append(args, fields...)
 }
 
-// newerHash is a command of Redis 8.0.
+// newerHash returns a hash command added in Redis 8.0.
 func (g collections) newerHash() []string {
 	k, names := g.of("hash"), g.elements()
 	return pick(g.generator,
@@ -127,8 +127,8 @@ func (g collections) set() []string {
 	)()
 }
 
-// scored are the keys whose scores are all the same, where it means something to ask for an order
-// by name, or those whose scores differ.
+// sortedSetKey returns a sorted set key. If byName is set, all scores in the set are equal, as lexicographic ranges
+// require.
 func (g collections) scored(byName bool) string {
 	if byName {
 		return "{x}names" + strconv.Itoa(g.IntN(3))
@@ -181,7 +181,7 @@ func (g collections) sortedSet() []string {
 	)()
 }
 
-// scores adds members.
+// zadd returns a ZADD command.
 func (g collections) scores() []string {
 	if g.IntN(4) == 0 {
 		args := []string{"ZADD", g.scored(true)}
@@ -227,7 +227,7 @@ func (g collections) ranges() []string {
 	)()
 }
 
-// combined are unions, intersections and differences, of sets too.
+// combined returns a union, intersection or difference, whose inputs may include plain sets.
 func (g collections) combined() []string {
 	keys := g.several("scores")
 	if g.IntN(4) == 0 {
@@ -257,7 +257,7 @@ func (g collections) combined() []string {
 	)()
 }
 
-// waiting is a command that waits for elements, for a moment.
+// blocking returns a blocking command with a short timeout.
 func (g collections) waiting() []string {
 	timeout := pick(g.generator, "0.001", "0.001", "0.001", "0.001", "-1", "x", "")
 	return pick(g.generator,

@@ -9,46 +9,44 @@ import (
 )
 
 const (
-	// minWindow and maxWindow bound the commands of one group. A connection
-	// begins with minWindow.
+	// minWindow and maxWindow bound the number of commands in a group. A connection starts with minWindow.
 	minWindow = 32
 	maxWindow = 1024
-	// windowBytes is about how much a group's replies should be: the window
-	// doubles below it and shrinks, down to one command, above it.
+	// windowBytes is the target size of a group's replies. The window doubles below it and shrinks above it, down to
+	// one command.
 	windowBytes = 1 << 20
-	// flushGrace is how long the first replies of a group wait for the last
-	// one, so that all leave in one write. It is well above the time that a
-	// write takes and well below what somebody would notice in an election.
+	// flushGrace is how long the first replies of a group wait for the last one, so that all are sent in one write. It
+	// is well above the latency of a write, and too short to notice during an election.
 	flushGrace = 5 * time.Millisecond
 )
 
 // group is a run of commands of one connection that are submitted together; see order.go. The next group starts when
 // all commands of this one are complete.
 type group struct {
-	size   int             // calls of the connection that are in use
-	remote []*command.Call // those for the backend
-	step   step            // if the only remote call is one
-	alone  bool            // what comes after its last command has to wait for that
-	told   bool            // its client was told of subscriptions or its own changes, which has to come before later replies
+	size   int             // number of conn.calls in use
+	remote []*command.Call // calls for the backend
+	step   step            // set if the only remote call is a step
+	alone  bool            // later commands must wait for this group
+	told   bool            // subscription confirmations or invalidations of the client's own writes must precede later replies
 	ordering
 
-	begun     bool     // it is being executed
-	held      bool     // something keeps it from that
-	collected int      // calls whose replies were taken
-	bytes     int      // of those replies
-	late      int      // a call that was not complete when its reply was due, counted from 1
-	waited    bool     // there was such a call
-	awaited   *awaited // what its only command has waited for, and does no more
+	begun     bool     // the group is executing
+	held      bool     // execution waits for CLIENT PAUSE or a reply delay
+	collected int      // number of calls whose replies were collected
+	bytes     int      // size of those replies
+	late      int      // 1-based index of a call that was incomplete when its reply was due
+	waited    bool     // a late call has been collected
+	awaited   *awaited // the group's blocking command, once it has finished
 
 	// next is a command that was parsed but belongs to the next group.
 	next     *command.Spec
 	nextArgs [][]byte
-	// err is a violation of the protocol after the commands so far.
+	// err is a protocol error that follows the commands parsed so far.
 	err error
 }
 
-// fillGroup parses commands until the buffer, the window or the run ends. It
-// returns false when there is nothing left to do.
+// fillGroup parses commands until the buffer is exhausted, the window is full, or a command must start a new group. It
+// returns false if there is nothing to execute.
 func (c *conn) fillGroup() bool {
 	g := &c.group
 	clear(g.remote)
@@ -58,7 +56,7 @@ func (c *conn) fillGroup() bool {
 	}
 	if spec, args := g.next, g.nextArgs; spec != nil {
 		g.next, g.nextArgs = nil, nil
-		if !c.free && c.mayNot(spec, args) { // now: the users may have changed since it was parsed
+		if !c.free && c.mayNot(spec, args) { // permissions may have changed since it was parsed
 			c.answer(nil, args)
 		} else {
 			c.admit(spec, args)
@@ -103,7 +101,7 @@ func (c *conn) fillGroup() bool {
 	return g.size > 0
 }
 
-// resolve finds the command that the client asks for, or returns nil and the refusal.
+// resolve looks up and authorizes a command. On failure it sets c.rejection and returns nil.
 func (c *conn) resolve(args [][]byte) *command.Spec {
 	spec := catalog.Commands.Resolve(args, &c.refusal)
 	if !c.free && c.mayNot(spec, args) {
@@ -126,7 +124,7 @@ func (c *conn) resolve(args [][]byte) *command.Spec {
 	return spec
 }
 
-// admit makes a command part of the group.
+// admit adds a command to the group.
 func (c *conn) admit(spec *command.Spec, args [][]byte) {
 	if c.server.monitors.number.Load() > 0 {
 		c.show(spec, args)
@@ -149,7 +147,7 @@ func (c *conn) admit(spec *command.Spec, args [][]byte) {
 	c.order(call)
 }
 
-// introduce tells the backend from whom a call is, and how the reply is wanted.
+// attachClient sets a call's client, routing options and reply mode.
 func (c *conn) introduce(call *command.Call) {
 	call.ReadAny, call.Cluster, call.Audience, call.Client = c.readAny, c.port.cluster && !isForAll(call), c.port.audience, &c.client
 	if c.tracked != nil {
@@ -158,8 +156,8 @@ func (c *conn) introduce(call *command.Call) {
 	c.endCommand(call)
 }
 
-// answer executes a command of the server here and now: what it does concerns only itself and the
-// commands after it. Without a spec the answer is the refusal.
+// executeLocal runs a command's handler immediately, which is safe because it affects only this command and later ones.
+// If spec is nil, the reply is c.rejection.
 func (c *conn) answer(spec *command.Spec, args [][]byte) {
 	call := c.call(c.group.size, spec, args)
 	c.group.size++
@@ -181,10 +179,10 @@ func (c *conn) answer(spec *command.Spec, args [][]byte) {
 	call.Finish()
 }
 
-// noReply is the protocol version of calls whose reply the client does not want.
+// noReply is the protocol version that marks a call whose reply is suppressed.
 const noReply = 0
 
-// endCommand does what CLIENT REPLY has asked for.
+// applyReplyMode applies CLIENT REPLY to a call, and advances the per-command state of CLIENT REPLY and CLIENT CACHING.
 func (c *conn) endCommand(call *command.Call) {
 	if c.replyOff || c.skip {
 		call.Out.Proto = noReply
@@ -195,7 +193,7 @@ func (c *conn) endCommand(call *command.Call) {
 	}
 }
 
-// begin has the group executed, and tells whether something is under way now.
+// startGroup starts executing the group and reports whether any work is in flight.
 func (c *conn) begin() bool {
 	g := &c.group
 	g.begun = true
@@ -216,7 +214,7 @@ func (c *conn) begin() bool {
 	return true
 }
 
-// execute gives the group's calls to the backend, and tells whether there are any.
+// execute submits the group's remote calls and reports whether there were any.
 func (c *conn) execute() bool {
 	g := &c.group
 	if len(g.remote) == 0 {
@@ -239,25 +237,25 @@ func (c *conn) execute() bool {
 	return true
 }
 
-// submit gives calls to the backend.
+// submit passes calls to the backend.
 func (c *conn) submit(calls []*command.Call) {
 	c.open.Add(int32(len(calls)))
 	if last := calls[len(calls)-1].Spec; c.inline || last.HasKeys() && last.Flags&command.Heavy == 0 {
 		c.driver.submit(calls)
-	} else { // it may look at a lot, and other connections need not wait for that
+	} else { // the command may be slow, so do not block other connections
 		go c.server.options.Backend.Submit(slices.Clone(calls))
 	}
 }
 
-// collect puts the group's replies into the output, in the order of the calls, as far as
-// they are there. It returns nothing when it had all.
+// collect appends the group's available replies to the output, in call order. It returns needNothing once it has
+// collected all of them.
 func (c *conn) collect() need {
 	g := &c.group
 	for g.collected < g.size {
 		call := c.calls[g.collected]
 		if !call.IsComplete() {
 			g.late = g.collected + 1
-			return c.sendOr(needCalls) // do not keep the client waiting for what is there
+			return c.sendOr(needCalls) // send the replies that are ready
 		}
 		if c.backpressure.isStale(call) {
 			if n := c.repeat(call); n != nothing {
@@ -309,7 +307,7 @@ func (c *conn) collect() need {
 		}
 	}
 	if c.open.Load() > 0 {
-		return needCalls // the last call is complete, but who completed it is still about to say so
+		return needCalls // the last call is complete, but its callback has not run yet
 	}
 	if g.told {
 		if n := c.takePushed(); n != nothing {
@@ -320,7 +318,7 @@ func (c *conn) collect() need {
 	return nothing
 }
 
-// endGroup counts a group whose replies were all taken.
+// endGroup records statistics, releases memory and adjusts the window after all replies were collected.
 func (c *conn) endGroup() {
 	g := &c.group
 	g.begun = false

@@ -86,7 +86,7 @@ func aclDryRun(c *conn, args [][]byte, r *command.Reply) {
 	r.OK()
 }
 
-// ACL SAVE and ACL LOAD: what was acknowledged is saved, and in force.
+// ACL SAVE and ACL LOAD. Both are no-ops, because an acknowledged change is already persisted and applied.
 func aclSaved(_ *conn, _ [][]byte, r *command.Reply) { r.OK() }
 
 // ACL CAT [category]

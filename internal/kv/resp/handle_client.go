@@ -11,7 +11,7 @@ import (
 
 const errClientName = "ERR Client names cannot contain spaces, newlines or special characters."
 
-// validName tells whether a name has only printable characters and no blanks.
+// validName reports whether name has only printable characters and no spaces.
 func validName(name []byte) bool {
 	for _, b := range name {
 		if b < '!' || b > '~' {
@@ -144,7 +144,8 @@ func clientList(c *conn, args [][]byte, r *command.Reply) {
 	r.Verbatim(b.String())
 }
 
-// clientType returns what tells whether a connection is of a type. There are no masters and replicas among them.
+// clientType returns a predicate that matches connections of the named type. The master and replica types match
+// nothing.
 func clientType(arg []byte, r *command.Reply) (ofType func(*conn) bool, ok bool) {
 	switch {
 	case is(arg, "NORMAL"):
@@ -163,7 +164,7 @@ func (c *conn) memory() int64 {
 	return c.unparsed.Load() + c.inputRoom.Load() + c.outputRoom.Load() + c.queuedBytes.Load() + c.pushed.owed.Load()
 }
 
-// describe is the line of CLIENT LIST about a connection.
+// describe returns the connection's line in CLIENT LIST.
 func (c *conn) describe(now time.Time) string {
 	c.mu.Lock()
 	a := c.about
@@ -193,7 +194,7 @@ func (c *conn) describe(now time.Time) string {
 	if writing > 0 {
 		events = "rw"
 	}
-	password := "" // a field that Redis does not have, so it is there only when it says something
+	password := "" // Redis has no such field, so it appears only when set
 	if c.hasOldPassword() {
 		password = " password=old"
 	}
@@ -276,7 +277,7 @@ func clientKill(c *conn, args [][]byte, r *command.Reply) {
 	})))
 }
 
-// kill closes the connections that match; its own only after its replies.
+// kill closes the matching connections. It closes c itself only after its replies are sent.
 func (c *conn) kill(match func(*conn) bool) (killed int) {
 	for _, o := range c.server.connections() {
 		if !match(o) {

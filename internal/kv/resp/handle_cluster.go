@@ -10,14 +10,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// clusterChange refuses what the coordinator decides.
+// rejectClusterChange rejects commands that change the topology, which the coordinator manages.
 func clusterChange(_ *conn, args [][]byte, r *command.Reply) {
 	r.Error("ERR CLUSTER " + strings.ToUpper(string(args[1])) + " is not supported: the coordinator manages nodes, slots and replicas. " +
 		"Change spec.nodes or spec.replicationFactor of the KVCluster with kubectl, or use kvctl addnode, removenode and setreplica")
 }
 
-// shown answers a command with the topology in its encoding, which is kept under the
-// command's name.
+// topologyHandler returns a handler that replies with the encoded topology, cached under name.
 func shown(name string, encode func(*node.Topology, viewer, *command.Reply)) handler {
 	return func(c *conn, _ [][]byte, r *command.Reply) {
 		t := c.server.options.Cluster.Topology()
@@ -29,8 +28,8 @@ func shown(name string, encode func(*node.Topology, viewer, *command.Reply)) han
 	}
 }
 
-// CLUSTER SLOTS: of every run of slots only the leader. The nodes that hold the other
-// copies lead other slots, and clients keep one role for a node.
+// CLUSTER SLOTS lists only the leader of each slot range. The nodes with the other replicas lead other slots, and
+// clients assume that a node has a single role.
 func clusterSlots(t *node.Topology, v viewer, r *command.Reply) {
 	r.Array(len(t.Ranges))
 	for _, s := range t.Ranges {
@@ -77,8 +76,8 @@ func clusterShards(t *node.Topology, v viewer, r *command.Reply) {
 	}
 }
 
-// portsOf returns the ports of a node as CLUSTER SHARDS names them: inside there may be
-// one with TLS and one without, outside there is one.
+// portsOf returns a node's ports as CLUSTER SHARDS names them. Internal clients may see both a plaintext and a TLS
+// port; external clients see one port.
 func portsOf(n *node.Endpoint, v viewer) []field {
 	if v.audience == command.Outside {
 		name := "port"
@@ -94,8 +93,7 @@ func portsOf(n *node.Endpoint, v viewer) []field {
 	return ports
 }
 
-// CLUSTER NODES: every node is a master, and the one that answers is myself, even if
-// it leads nothing.
+// CLUSTER NODES lists every node as a master. This node is flagged myself even if it leads no partition.
 func clusterNodes(t *node.Topology, v viewer, r *command.Reply) {
 	var b strings.Builder
 	for i := range t.Nodes {
@@ -167,8 +165,7 @@ func clusterMyID(c *conn, _ [][]byte, r *command.Reply) {
 // CLUSTER KEYSLOT key
 func clusterKeySlot(_ *conn, args [][]byte, r *command.Reply) { r.Int(int64(ring.Slot(args[2]))) }
 
-// CLUSTER REPLICAS node-id. What a Redis replica is, a whole node that follows another
-// one, does not exist here.
+// CLUSTER REPLICAS node-id. The list is always empty, because no node replicates another node as a whole.
 func clusterReplicas(c *conn, args [][]byte, r *command.Reply) {
 	if knownNode(c, args[2], r) {
 		r.Array(0)

@@ -8,7 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// find returns the command of a name such as get or client|setname, or nil.
+// lookupCommand returns the command with a name such as get or client|setname, or nil.
 func find(name []byte) *command.Spec {
 	container, sub, isSub := strings.Cut(string(name), "|")
 	spec := catalog.Commands.Lookup([]byte(container))
@@ -46,7 +46,7 @@ func commandInfo(c *conn, args [][]byte, r *command.Reply) {
 	}
 }
 
-// describeCommand gives the ten elements of COMMAND INFO.
+// describeCommand appends the ten elements of a COMMAND INFO entry.
 func describeCommand(s *command.Spec, r *command.Reply) {
 	r.Array(10)
 	r.BulkString(s.FullName)
@@ -59,7 +59,7 @@ func describeCommand(s *command.Spec, r *command.Reply) {
 	}
 	set(s.Flags.Names())
 	first, last, step := s.FirstKey, s.LastKey, s.KeyStep
-	if s.Channels.Sharded { // cluster clients find the node by them
+	if s.Channels.Sharded { // cluster clients route by these channels
 		first, last, step = s.Channels.First, s.Channels.Last, 1
 	}
 	r.Int(int64(first))
@@ -77,7 +77,7 @@ func describeCommand(s *command.Spec, r *command.Reply) {
 	}
 }
 
-// keySpecs describes where the keys are, in the form of Redis 7.
+// appendKeySpecs appends a command's key specifications in the format of Redis 7.
 func keySpecs(s *command.Spec, r *command.Reply) {
 	if s.Channels.Sharded {
 		r.Array(1)
@@ -129,7 +129,7 @@ func keySpecs(s *command.Spec, r *command.Reply) {
 	}
 }
 
-// afterWord is search for a key that stands behind a word.
+// appendKeywordSearch is like appendKeySearch, for a key that follows a keyword.
 func afterWord(k *command.KeySpec, r *command.Reply) {
 	r.BulkString("begin_search")
 	r.Map(2)
@@ -148,7 +148,7 @@ type field struct {
 	value int
 }
 
-// search describes one of the two steps by which keys are found.
+// appendKeySearch appends one step of a key specification: begin_search or find_keys.
 func search(step, kind string, fields []field, r *command.Reply) {
 	r.BulkString(step)
 	r.Map(2)
@@ -168,7 +168,7 @@ func commandList(_ *conn, args [][]byte, r *command.Reply) {
 	switch {
 	case len(args) == 2:
 	case len(args) == 5 && is(args[2], "FILTERBY") && is(args[3], "PATTERN"):
-		pattern := bytes.ToLower(args[4]) // as are all names
+		pattern := bytes.ToLower(args[4]) // command names are lowercase
 		keep = func(s *command.Spec) bool { return command.GlobMatch(pattern, []byte(s.FullName)) }
 	case len(args) == 5 && is(args[2], "FILTERBY") && is(args[3], "ACLCAT"):
 		keep = func(s *command.Spec) bool {
@@ -227,7 +227,7 @@ func commandGetKeysAndFlags(_ *conn, args [][]byte, r *command.Reply) {
 	}
 }
 
-// keysOf returns the keys of a command, or adds the error reply.
+// keysOf returns the keys of a command, or appends an error reply.
 func keysOf(full [][]byte, r *command.Reply) (keys []command.KeyArg, ok bool) {
 	spec := catalog.Commands.Lookup(full[0])
 	if spec != nil && len(spec.Subcommands) > 0 && len(full) > 1 {

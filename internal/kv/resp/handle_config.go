@@ -14,13 +14,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/operations"
 )
 
-// parameter is a setting that can be changed while the server runs. What is set
-// holds for this node, until it ends.
+// parameter is a setting that can be changed at run time. A change applies to this node only and lasts until it exits.
 type parameter struct {
 	name string
 	get  func(s *Server) int64
 	set  func(s *Server, n int64)
-	// least and most bound the value.
+	// minValue and maxValue are inclusive.
 	least, most int64
 }
 
@@ -70,8 +69,8 @@ const notAnInteger = "argument couldn't be parsed into an integer"
 // maxSlowlogLength bounds the memory of the slow log, at about 5 KiB an entry.
 const maxSlowlogLength = 100_000
 
-// settings returns all parameters, sorted by name. They are what clients and
-// benchmarks ask for, and what the backend has; that goes before the server's own.
+// settings returns all settings, sorted by name: those that clients and benchmarks query, and the backend's. The
+// backend's values take precedence.
 func (s *Server) settings() []Setting {
 	all := []Setting{
 		{"appendonly", "yes"},
@@ -126,8 +125,8 @@ func addSettings(found []Setting, r *command.Reply) {
 	}
 }
 
-// CONFIG SET parameter value [parameter value ...]: all or none are set. What cannot
-// be changed may be set to what it is.
+// CONFIG SET parameter value [parameter value ...]. All values are validated before any is applied. An immutable
+// setting may be set to its current value.
 func configSet(c *conn, args [][]byte, r *command.Reply) {
 	if len(args)%2 != 0 {
 		r.Error("ERR wrong number of arguments for 'config|set' command")
@@ -141,7 +140,7 @@ func configSet(c *conn, args [][]byte, r *command.Reply) {
 	seen := map[string]bool{}
 	var apply []func()
 	var password *string
-	var shared []Setting // that all partitions have
+	var shared []Setting // stored in every partition
 	for i := 2; i < len(args); i += 2 {
 		name, value := strings.ToLower(string(args[i])), string(args[i+1])
 		was, known := current[name]
@@ -150,7 +149,7 @@ func configSet(c *conn, args [][]byte, r *command.Reply) {
 			return
 		}
 		do, share, problem := s.change(name, value, was)
-		if share != nil && (value != was || !c.isPart(r) && s.canShare()) { // was may be stale
+		if share != nil && (value != was || !c.isPart(r) && s.canShare()) { // the local value may be stale
 			shared = append(shared, *share)
 		}
 		if name == "requirepass" && s.options.Access != nil {
@@ -191,8 +190,8 @@ func configSet(c *conn, args [][]byte, r *command.Reply) {
 	}
 }
 
-// share has all partitions keep a setting, and waits for that. It returns false, and the reply, if it
-// could not.
+// setShared stores a setting in all partitions and waits for the result. On failure it appends an error reply and
+// returns false.
 func (s *Server) share(name, value string, r *command.Reply) bool {
 	spec, args := operations.SetSetting(name, value)
 	call := command.NewCall(spec, args, 2)
@@ -205,7 +204,8 @@ func (s *Server) share(name, value string, r *command.Reply) bool {
 	return false
 }
 
-// change returns what sets a parameter, and how all partitions have it if they do; or why it cannot be set.
+// prepareChange validates a new value. It returns a function that applies it and, for a shared setting, the value to
+// store in all partitions. If the value is invalid, it returns an error message.
 func (s *Server) change(name, value, was string) (do func(), shared *Setting, problem string) {
 	i := slices.IndexFunc(parameters, func(p parameter) bool { return p.name == name })
 	if i < 0 {

@@ -13,7 +13,7 @@ import (
 const errDebug = `ERR DEBUG command not allowed. If the enable-debug-command option is set to "local", ` +
 	`you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.`
 
-// maxDebugSleep bounds DEBUG SLEEP, so that a connection can be closed some day.
+// maxDebugSleep bounds DEBUG SLEEP, so that the connection can eventually be closed.
 const maxDebugSleep = time.Hour
 
 // PFSELFTEST
@@ -25,7 +25,7 @@ func pfSelfTest(_ *conn, _ [][]byte, r *command.Reply) {
 	r.OK()
 }
 
-// DEBUG SLEEP seconds. It stops its own connection only.
+// DEBUG SLEEP seconds. It pauses only the calling connection.
 func debugSleep(c *conn, args [][]byte, r *command.Reply) {
 	seconds, err := strconv.ParseFloat(string(args[2]), 64)
 	if err != nil || math.IsNaN(seconds) || seconds < 0 || seconds > maxDebugSleep.Seconds() {
@@ -45,8 +45,7 @@ func debugLog(c *conn, args [][]byte, r *command.Reply) {
 	r.OK()
 }
 
-// debugReplies are values of all types, for those who test a client, in versions 2 and
-// 3 of the protocol.
+// debugReplies holds a sample reply of each type, in RESP2 and RESP3, for testing clients.
 var debugReplies = map[string][2]string{
 	"string":  {"$11\r\nHello World\r\n", "$11\r\nHello World\r\n"},
 	"integer": {":12345\r\n", ":12345\r\n"},

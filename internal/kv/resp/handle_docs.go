@@ -29,7 +29,7 @@ func docs(specs []*command.Spec, r *command.Reply) {
 	}
 }
 
-// document describes a command to people, in the form of Redis 7.
+// appendCommandDoc appends a command's documentation in the format of Redis 7.
 func document(s *command.Spec, r *command.Reply) {
 	texts := [][2]string{{"summary", s.Summary}, {"since", s.Since}, {"group", s.Group}, {"complexity", complexity(s)}}
 	arguments := s.Arguments()
@@ -69,8 +69,7 @@ func complexity(s *command.Spec) string {
 	return s.Complexity
 }
 
-// documentArguments describes what a command takes, such that clients can complete it
-// and hint at what comes next.
+// appendArgumentDocs describes a command's arguments, which clients use for completion and hints.
 func documentArguments(arguments []command.Argument, r *command.Reply) {
 	r.Array(len(arguments))
 	for _, a := range arguments {
@@ -128,8 +127,8 @@ func flagSet(name string, flags []string, r *command.Reply) {
 	}
 }
 
-// help answers the HELP subcommand of a container from the table of commands: two lines for
-// each subcommand, and one more where it differs from that of Redis.
+// help generates a container command's HELP reply from the command table: two lines per subcommand, and a third if it
+// differs from Redis.
 func help(_ *conn, args [][]byte, r *command.Reply) {
 	container := catalog.Commands.Lookup(args[0])
 	name := strings.ToUpper(container.Name)

@@ -7,22 +7,22 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// infoOrder is in which order INFO shows its sections: that of Redis, then what only ringkv has.
+// infoOrder is the order of INFO sections: those of Redis, then ringkv's own.
 var infoOrder = []string{
 	"Server", "Clients", "Memory", "Persistence", "Stats", "Replication", "CPU", "Modules", "Commandstats", "Errorstats",
 	"Latencystats", "Cluster", "Keyspace", "Ringkv",
 }
 
-// notByDefault are the sections that INFO shows only when they are asked for.
+// notByDefault lists the sections that INFO shows only on request.
 var notByDefault = []string{"commandstats", "latencystats", "modules"}
 
-// needKeyspace are the sections for which the leaders are asked about their keys.
+// needKeyspace lists the sections that require key counts from the leaders.
 var needKeyspace = []string{"Stats", "Keyspace", "Ringkv"}
 
-// needBackend are the sections with fields from the backend, which may have to wait for a long command.
+// needBackend lists the sections with fields from the backend, which may block behind a slow command.
 var needBackend = append([]string{"Memory", "Persistence"}, needKeyspace...)
 
-// infoWish is what sections a client wants.
+// infoRequest is the set of sections that a client requested.
 type infoWish struct {
 	everything, defaults bool
 	names                []string // in lower case
@@ -33,7 +33,7 @@ func parseInfo(args [][]byte) infoWish {
 	for _, a := range args {
 		switch name := strings.ToLower(string(a)); name {
 		case "all", "everything":
-			w.everything = true // there are no modules that all would leave out
+			w.everything = true // the two differ only in module sections, and there are none
 		case "default":
 			w.defaults = true
 		default:
@@ -66,7 +66,7 @@ func info(c *conn, args [][]byte, r *command.Reply) {
 	r.Verbatim(c.infoText(wish, keys))
 }
 
-// infoText is what INFO shows. Any goroutine may call it.
+// infoText returns the INFO reply. Any goroutine may call it.
 func (c *conn) infoText(wish infoWish, keys *keyspace) string {
 	var b strings.Builder
 	for _, s := range c.infoSections(wish, keys) {
@@ -84,8 +84,8 @@ func (c *conn) infoText(wish infoWish, keys *keyspace) string {
 	return b.String()
 }
 
-// infoSections puts together what the server knows, what the backend knows, and what Redis has
-// and ringkv has not. Of a field that comes twice the first one counts.
+// infoSections merges the server's sections, the backend's, and the placeholders for Redis features that ringkv lacks.
+// If a field occurs twice, the first value wins.
 func (c *conn) infoSections(wish infoWish, keys *keyspace) []InfoSection {
 	s := c.server
 	var all []InfoSection

@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// memoryFigures are the fields of INFO memory by name.
+// memoryFields holds the fields of INFO memory by name.
 type memoryFigures map[string]string
 
 func (s *Server) memoryFigures() memoryFigures {
@@ -31,7 +31,7 @@ func (m memoryFigures) float(name string) float64 {
 	return f
 }
 
-// shownFigures are what MEMORY STATS has under other names than INFO; "" stands for what there is not.
+// memoryStatsFields maps MEMORY STATS names to INFO fields. An empty field name means that ringkv has no equivalent.
 var shownFigures = [][2]string{
 	{"peak.allocated", "used_memory_peak"}, {"total.allocated", "used_memory"}, {"startup.allocated", ""}, {"replication.backlog", ""},
 	{"clients.slaves", ""}, {"clients.normal", "mem_clients_normal"}, {"cluster.links", ""}, {"aof.buffer", ""},
@@ -79,7 +79,7 @@ func memoryStats(c *conn, _ [][]byte, r *command.Reply) {
 func memoryDoctor(c *conn, _ [][]byte, r *command.Reply) {
 	const (
 		nearlyFull = 0.9
-		muchMore   = 2 // times what the data takes
+		muchMore   = 2 // relative to the data size
 		little     = 256 << 20
 	)
 	m := c.server.memoryFigures()
@@ -119,7 +119,7 @@ func mallocStats(_ *conn, _ [][]byte, r *command.Reply) {
 	r.Verbatim(b.String())
 }
 
-// purging: free memory is being given back, which takes all processors for a moment.
+// purging is set while free memory is being returned to the OS, which briefly uses all CPUs.
 var purging atomic.Bool
 
 // MEMORY PURGE

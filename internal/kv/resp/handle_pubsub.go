@@ -11,31 +11,31 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Messages reaches the clients of other nodes: in production it is the node.
+// PubSub exchanges messages with the clients of other nodes. In production it is the node.
 type Messages interface {
-	// Attend has clients of this node get what others publish.
+	// RegisterSubscribers makes s receive the messages published on other nodes.
 	Attend(s node.Subscribers)
-	// Publish sends a message to the clients of all other nodes and calls done, on any goroutine, with
-	// how many there were. It returns false, and does not call it, if there are no other nodes.
+	// Publish sends a message to the subscribers on all other nodes and calls done, on any goroutine, with the number
+	// of receivers. If there are no other nodes, it returns false and does not call done.
 	Publish(m command.Message, done func(clients int)) bool
-	// AskSubscribers returns what other nodes answer to a question of PUBSUB. It waits for them.
+	// QuerySubscribers sends a PUBSUB query to the other nodes and waits for their replies.
 	AskSubscribers(question [][]byte) (answers [][]byte)
 }
 
-// whileSubscribed are the commands that a client which speaks RESP2 may send while it gets messages: it
-// could not tell the replies of others from those.
+// whileSubscribed lists the commands that a subscribed RESP2 client may send. It could not distinguish the replies to
+// other commands from messages.
 var whileSubscribed = map[string]bool{
 	"subscribe": true, "unsubscribe": true, "psubscribe": true, "punsubscribe": true, "ssubscribe": true, "sunsubscribe": true,
 	"ping": true, "quit": true, "reset": true, "post": true, "host:": true,
 }
 
-// comesAfter tells whether a command about messages has to wait for the group so far: who gets a message
-// finds what was written before it, and subscriptions begin and end between two replies.
+// pubSubMustWait reports whether a pub/sub command must wait for the current group. A subscriber must see the writes
+// that preceded a message, and subscriptions must start and end between two replies.
 func (c *conn) comesAfter(spec *command.Spec) bool {
 	return len(c.group.remote) > 0 || spec.Flags&command.Fast == 0 && c.group.size > 0
 }
 
-// subscribe makes the handler of SUBSCRIBE, PSUBSCRIBE or SSUBSCRIBE.
+// subscribe returns the handler for SUBSCRIBE, PSUBSCRIBE or SSUBSCRIBE.
 func subscribe(how listening) handler {
 	return func(c *conn, args [][]byte, r *command.Reply) {
 		if how == toShard && c.belongsElsewhere(args[1:], r) {
@@ -47,7 +47,7 @@ func subscribe(how listening) handler {
 	}
 }
 
-// unsubscribe makes the handler of UNSUBSCRIBE, PUNSUBSCRIBE or SUNSUBSCRIBE.
+// unsubscribe returns the handler for UNSUBSCRIBE, PUNSUBSCRIBE or SUNSUBSCRIBE.
 func unsubscribe(how listening) handler {
 	return func(c *conn, args [][]byte, r *command.Reply) {
 		names := args[1:]
@@ -58,8 +58,9 @@ func unsubscribe(how listening) handler {
 	}
 }
 
-// teller returns what tells the client of a subscription that has begun or ended. That is no reply but a
-// message like others, so that it comes before or after them as it happened. EXEC has it in its reply.
+// subscriptionNotifier returns a function that confirms the start or end of a subscription. The confirmation is queued
+// as a push message rather than a reply, so that it is ordered correctly relative to published messages. Inside EXEC it
+// is part of the reply.
 func (c *conn) teller(how listening, word string, r *command.Reply) func(name []byte) {
 	inReply := c.isPart(r)
 	c.group.alone, c.group.told = true, true
@@ -83,13 +84,14 @@ func (c *conn) teller(how listening, word string, r *command.Reply) func(name []
 	}
 }
 
-// isPart tells whether a reply becomes a part of that of EXEC.
+// isInExec reports whether r becomes part of an EXEC reply.
 func (c *conn) isPart(r *command.Reply) bool {
 	own := c.calls[c.group.size-1]
 	return r != &own.Out || own.Spec == execSpec
 }
 
-// belongsElsewhere sends a cluster client to the node that leads the slot of its channels.
+// redirectChannels replies with MOVED or CROSSSLOT, and returns true, if a cluster client names shard channels that
+// this node cannot serve.
 func (c *conn) belongsElsewhere(channels [][]byte, r *command.Reply) bool {
 	if !c.port.cluster {
 		return false
@@ -109,7 +111,7 @@ func (c *conn) belongsElsewhere(channels [][]byte, r *command.Reply) bool {
 	return message != ""
 }
 
-// publish makes the handler of PUBLISH or SPUBLISH.
+// publish returns the handler for PUBLISH or SPUBLISH.
 func publish(sharded bool) handler {
 	return func(c *conn, args [][]byte, r *command.Reply) {
 		if sharded && c.belongsElsewhere(args[1:2], r) {
@@ -150,7 +152,7 @@ func publish(sharded bool) handler {
 	}
 }
 
-// publishAfterPause publishes when CLIENT PAUSE lets writes go on.
+// publishAfterPause publishes m once CLIENT PAUSE allows writes again.
 func (c *conn) publishAfterPause(m command.Message, r *command.Reply) {
 	m.Channel, m.Text = bytes.Clone(m.Channel), bytes.Clone(m.Text)
 	c.server.pause.wait(true, c.server.stop)
@@ -164,13 +166,13 @@ func (c *conn) publishAfterPause(m command.Message, r *command.Reply) {
 	r.Int(int64(clients))
 }
 
-// uncounted is a PUBLISH of a transaction whose reply is not there yet.
+// pendingPublish is a PUBLISH in a transaction whose receiver count is not known yet.
 type uncounted struct {
-	at      int // in the reply of EXEC
+	at      int // position in the EXEC reply
 	clients <-chan int
 }
 
-// awaitCounts puts the replies to PUBLISH into that of EXEC when they are there.
+// awaitCounts inserts the receiver counts of pending PUBLISH commands into the EXEC reply as they arrive.
 func (c *conn) awaitCounts(r *command.Reply) {
 	if len(c.uncounted) == 0 {
 		return
@@ -189,7 +191,8 @@ func (c *conn) awaitCounts(r *command.Reply) {
 	})
 }
 
-// pubsub answers a question about subscriptions, on all nodes. Cluster clients ask each of them.
+// pubsub answers a PUBSUB query for all nodes. Cluster clients query each node themselves, so they get only this node's
+// result.
 func pubsub(c *conn, args [][]byte, r *command.Reply) {
 	s, question := c.server, args[1:]
 	own := s.subscriptions.About(question)
@@ -203,8 +206,8 @@ func pubsub(c *conn, args [][]byte, r *command.Reply) {
 	c.answerAbout(question, [][]byte{own}, r)
 }
 
-// About implements node.Subscribers. The answer is an array of names, or of numbers of clients; empty if
-// this build does not know the question.
+// About implements node.Subscribers. The result is an array of names or of subscriber counts. It is empty if this
+// version does not support the query.
 func (s *subscriptions) About(question [][]byte) []byte {
 	r := command.Reply{Proto: 2}
 	how := toChannel
@@ -243,7 +246,7 @@ func (s *subscriptions) About(question [][]byte) []byte {
 	return r.Buf
 }
 
-// answerAbout makes one reply of what the nodes have answered.
+// mergePubSubReplies combines the nodes' results into one reply.
 func (c *conn) answerAbout(question, answers [][]byte, r *command.Reply) {
 	if word := strings.ToLower(string(question[0])); strings.HasSuffix(word, "numsub") {
 		clients := make([]int64, len(question)-1)

@@ -4,7 +4,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// refuseWith answers a command that makes no sense here with an error that says why.
+// rejectWith returns a handler that rejects an unsupported command with the given reason.
 func refuseWith(why string) handler {
 	return func(_ *conn, _ [][]byte, r *command.Reply) { r.Error("ERR " + why) }
 }

@@ -18,7 +18,8 @@ var (
 	scriptingGroup = flushScripts.Group
 )
 
-// enterScript makes of a command about scripts what the backend executes. The keys have their stored names.
+// translateScript converts a scripting command into the backend's command. Its keys must already have their stored
+// names.
 func (c *conn) enterScript(spec *command.Spec, args [][]byte) (*command.Spec, [][]byte) {
 	switch {
 	case spec == flushScripts:
@@ -37,7 +38,8 @@ func (c *conn) enterScript(spec *command.Spec, args [][]byte) (*command.Spec, []
 		by := scripts.Asker{
 			Database: c.inDatabase(), Databases: c.server.options.Backend.Layout(), InTransaction: c.multi != nil, Texts: c.server.scripts,
 			OnlyReads: c.server.options.Backend.OnlyReads, Format: c.server.options.Backend.Format(),
-			// Who may be told what was, and who is paused when it writes, has said so of commands that read by name.
+			// READONLY and CLIENT PAUSE WRITE apply only to commands that are read-only by name, so treat other scripts
+			// as writes.
 			AsWrite: c.readAny || c.server.pause.active.Load(),
 			Limits:  c.server.scriptLimits(),
 		}
@@ -49,8 +51,8 @@ func (c *conn) enterScript(spec *command.Spec, args [][]byte) (*command.Spec, []
 	return spec, args
 }
 
-// isForAll tells whether a call is about scripts and names no keys: then any node answers for all, to
-// cluster clients too.
+// isKeylessScriptCommand reports whether call is a scripting command without keys. Any node serves those for the whole
+// cluster, even for cluster clients.
 func isForAll(call *command.Call) bool {
 	if call.Spec.Group != scriptingGroup {
 		return false
@@ -59,10 +61,11 @@ func isForAll(call *command.Call) bool {
 	return first > last
 }
 
-// libraryTime is how long a change of libraries may take: longer than an election.
+// libraryChangeTimeout bounds a change to function libraries. It is longer than an election.
 const libraryTime = 15 * time.Second
 
-// functionChange is FUNCTION LOAD, DELETE, FLUSH and RESTORE. One partition decides, then all get what it has.
+// functionChange implements FUNCTION LOAD, DELETE, FLUSH and RESTORE. One partition applies the change, and its
+// libraries are then copied to all others.
 func functionChange(c *conn, args [][]byte, r *command.Reply) {
 	if most := map[bool]int{true: 3, false: 4}[is(args[1], "FLUSH")]; len(args) > most && !is(args[1], "LOAD") {
 		r.Error("ERR unknown subcommand or wrong number of arguments for '" + string(args[1]) + "'. Try FUNCTION HELP.")
@@ -116,7 +119,7 @@ func scriptDebug(_ *conn, args [][]byte, r *command.Reply) {
 	}
 }
 
-// SCRIPT KILL and FUNCTION KILL. Scripts end by themselves after a number of steps.
+// SCRIPT KILL and FUNCTION KILL. There is never a script to kill, because scripts have a step limit.
 func scriptKill(_ *conn, _ [][]byte, r *command.Reply) {
 	r.Error("NOTBUSY No scripts in execution right now.")
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tracking"
 )
 
-// trackingOptions are the arguments of CLIENT TRACKING. The refusals are those of Redis.
+// trackingOptions holds the arguments of CLIENT TRACKING. The error messages match Redis.
 type trackingOptions struct {
 	redirect                         uint64
 	prefixes                         []string
@@ -53,7 +53,7 @@ func (c *conn) parseTracking(args [][]byte) (o trackingOptions, problem string) 
 	return o, ""
 }
 
-// problem says why options do not fit together, or not with what was set before.
+// validate returns an error reply if the options conflict with each other or with the previous state.
 func (o *trackingOptions) problem(before *tracked) string {
 	switch {
 	case !o.broadcast && len(o.prefixes) > 0:
@@ -111,7 +111,7 @@ func clientTracking(c *conn, args [][]byte, r *command.Reply) {
 	c.startTracking(&o)
 	if t := c.tracked; t.broadcast {
 		if c.answerLater(r, func(r *command.Reply) { t.client.Listen(t.prefixes); r.OK() }) {
-			c.group.alone = true // it hears of what changes after the reply
+			c.group.alone = true // changes made after the reply must be reported
 			return
 		}
 		c.stopTracking()
@@ -135,7 +135,7 @@ func (c *conn) startTracking(o *trackingOptions) {
 	}
 	options := tracking.Options{NoLoop: t.isQuiet, Tell: t.tell}
 	if before != nil {
-		t.client = before.client // what it has read stays remembered
+		t.client = before.client // keep tracking the keys read so far
 		t.client.Change(options)
 	} else {
 		t.client = c.server.tracker.Add(options)
@@ -166,7 +166,7 @@ func clientTrackingInfo(c *conn, _ [][]byte, r *command.Reply) {
 	}
 }
 
-// flags are the words of CLIENT TRACKINGINFO.
+// flags returns the flags that CLIENT TRACKINGINFO reports.
 func (t *tracked) flags() []string {
 	flags := []string{"on"}
 	for _, f := range []struct {

@@ -8,7 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// intArg reads an integer, or adds the error reply.
+// intArg parses an integer, or appends an error reply.
 func intArg(arg []byte, problem string, r *command.Reply) (int64, bool) {
 	n, err := strconv.ParseInt(string(arg), 10, 64)
 	if err != nil {
@@ -37,9 +37,8 @@ func countArg(arg []byte, most int64, outside string, r *command.Reply) bool {
 	return ok
 }
 
-// WAIT numreplicas timeout. What was acknowledged is on a majority of its replicas
-// already, so there is nothing to wait for: the answer is how many others than the
-// leader that is at least.
+// WAIT numreplicas timeout. An acknowledged write is already on a majority of replicas, so WAIT never blocks. It
+// returns the guaranteed number of replicas besides the leader.
 func wait(c *conn, args [][]byte, r *command.Reply) {
 	if !countArg(args[1], math.MaxInt64, errNotPositive, r) || !timeoutArg(args[2], r) {
 		return
@@ -48,8 +47,8 @@ func wait(c *conn, args [][]byte, r *command.Reply) {
 	r.Int(int64(max(held-1, 0)))
 }
 
-// WAITAOF numlocal numreplicas timeout. As WAIT, for copies on stable storage: one
-// counts as the local one, the rest as replicas.
+// WAITAOF numlocal numreplicas timeout. Like WAIT, but counts replicas that have the write on disk. One is reported as
+// local and the rest as replicas.
 func waitAOF(c *conn, args [][]byte, r *command.Reply) {
 	if !countArg(args[1], 1, "ERR value is out of range, value must between 0 and 1", r) ||
 		!countArg(args[2], math.MaxInt64, errNotPositive, r) || !timeoutArg(args[3], r) {
@@ -61,7 +60,7 @@ func waitAOF(c *conn, args [][]byte, r *command.Reply) {
 	r.Int(int64(max(synced-1, 0)))
 }
 
-// SAVE. What was acknowledged is on disk already.
+// SAVE is a no-op, because acknowledged writes are already on disk.
 func save(c *conn, _ [][]byte, r *command.Reply) {
 	if _, synced := c.server.options.Backend.Copies(); synced == 0 {
 		r.Error("ERR SAVE is not supported with sync: Interval, where acknowledged writes reach the disk at the next periodic sync")
@@ -70,7 +69,7 @@ func save(c *conn, _ [][]byte, r *command.Reply) {
 	r.OK()
 }
 
-// BGSAVE [SCHEDULE]. Snapshots are made as the log grows.
+// BGSAVE [SCHEDULE] is a no-op, because snapshots are taken as the log grows.
 func saveBeside(_ *conn, args [][]byte, r *command.Reply) {
 	if len(args) > 2 || len(args) == 2 && !is(args[1], "SCHEDULE") {
 		syntax(r)
@@ -79,5 +78,5 @@ func saveBeside(_ *conn, args [][]byte, r *command.Reply) {
 	r.Simple("Background saving started")
 }
 
-// LASTSAVE. Everything that was acknowledged is in the log, so it is saved now.
+// LASTSAVE returns the current time, because every acknowledged write is in the log.
 func lastSave(_ *conn, _ [][]byte, r *command.Reply) { r.Int(time.Now().Unix()) }

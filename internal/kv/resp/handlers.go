@@ -10,10 +10,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// handler answers a command of Connection scope, whose arity has been checked.
+// handler executes a command of Connection scope whose arity has been checked.
 type handler func(c *conn, args [][]byte, r *command.Reply)
 
-// handlers are all of them, by full name.
+// handlers maps full command names to their handlers.
 var handlers = map[string]handler{
 	"ping":      ping,
 	"echo":      func(_ *conn, args [][]byte, r *command.Reply) { r.Bulk(args[1]) },
@@ -193,10 +193,10 @@ var handlers = map[string]handler{
 	"cluster|setslot":               clusterChange,
 }
 
-// syntax is the error for options that make no sense.
+// syntaxError appends the error for invalid options.
 func syntax(r *command.Reply) { r.Error(command.ErrSyntax) }
 
-// is compares an option with a word in upper case.
+// is reports whether arg equals the uppercase word, ignoring case.
 func is(arg []byte, word string) bool { return command.Is(arg, word) }
 
 // PING [message]
@@ -227,11 +227,10 @@ func quit(c *conn, _ [][]byte, r *command.Reply) {
 	r.OK()
 }
 
-// foreignEvery is how often a client that speaks HTTP is logged at most.
+// httpWarningInterval is the minimum interval between warnings about HTTP requests.
 const foreignEvery = time.Minute
 
-// foreign answers a line of an HTTP request, which is the last of its client: see the
-// command's entry in the table.
+// rejectHTTP handles a line of an HTTP request by closing the connection. See the command's entry in the command table.
 func foreign(c *conn, _ [][]byte, _ *command.Reply) {
 	c.group.err = protocolError("this port speaks the Redis protocol, not HTTP")
 	s := c.server
@@ -268,7 +267,7 @@ func (c *conn) setProto(version uint8, r *command.Reply) {
 	c.mu.Unlock()
 }
 
-// setReadAny lets any replica answer the connection's reads, or only leaders.
+// setReadAny sets whether any replica may serve the connection's reads, or only leaders.
 func (c *conn) setReadAny(any bool) {
 	c.readAny = any
 	c.mu.Lock()
@@ -279,10 +278,10 @@ func (c *conn) setReadAny(any bool) {
 // helloOptions are the arguments of HELLO.
 type helloOptions struct {
 	version              uint8
-	user, password, name []byte // nil: not given
+	user, password, name []byte // nil if not given
 }
 
-// parseHello reads the arguments of HELLO, or returns the error reply.
+// parseHello parses the arguments of HELLO, or returns an error reply.
 func parseHello(args [][]byte, current uint8) (o helloOptions, problem string) {
 	o.version = current
 	if len(args) >= 2 {
@@ -314,7 +313,7 @@ func parseHello(args [][]byte, current uint8) (o helloOptions, problem string) {
 	return o, ""
 }
 
-// knows tells whether a HELLO will succeed that was put off.
+// hasValidCredentials reports whether a queued HELLO will pass authentication.
 func (c *conn) knows(o helloOptions) bool {
 	if o.user == nil {
 		return true
@@ -389,7 +388,7 @@ func timeNow(_ *conn, _ [][]byte, r *command.Reply) {
 	r.BulkString(strconv.FormatInt(now%1e6, 10))
 }
 
-// ROLE. Every node takes writes, so to clients each is a master.
+// ROLE. Every node accepts writes, so each reports itself as a master.
 func role(_ *conn, _ [][]byte, r *command.Reply) {
 	r.Array(3)
 	r.BulkString("master")

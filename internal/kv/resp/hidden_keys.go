@@ -9,13 +9,13 @@ import (
 // Broadcast tracking and keyspace notifications name keys that the client never asked for. As with KEYS, a client gets only the
 // names that its user may read. Any goroutine may call these methods.
 
-// mayKnow reports whether the client may learn a key's name.
+// maySeeKey reports whether the client may see a key's name.
 func (c *conn) mayKnow(key []byte) bool {
 	user := c.userNow()
 	return user != nil && user.MayRead(key)
 }
 
-// knowable returns the keys whose names the client may learn. It does not modify keys.
+// visibleKeys returns the keys whose names the client may see. It does not modify keys.
 func (c *conn) knowable(keys []string) []string {
 	if user := c.userNow(); user != nil && user.Unrestricted() {
 		return keys
@@ -23,13 +23,14 @@ func (c *conn) knowable(keys []string) []string {
 	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !c.mayKnow([]byte(key)) })
 }
 
-// hidesChannel reports whether a channel's name contains a key that the client may not learn.
+// hidesChannel reports whether a channel's name contains a key that the client may not see.
 func (c *conn) hidesChannel(channel string) bool {
 	key, ok := notify.KeyOfChannel([]byte(channel))
 	return ok && !c.mayKnow(key)
 }
 
-// flushBroadcastCache follows a change of users: the client may have cached keys whose invalidations are now hidden from it.
+// flushBroadcastCache invalidates the client's whole cache after a change to users, because it may have cached keys
+// whose invalidations are now hidden from it.
 func (c *conn) flushBroadcastCache() {
 	t, user := c.seenTracked.Load(), c.userNow()
 	if t != nil && t.broadcast && user != nil && !user.Unrestricted() {

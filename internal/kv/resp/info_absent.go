@@ -1,7 +1,7 @@
 package resp
 
-// notInRingkv are the fields of Redis 7.0 for what ringkv has not: forks, defragmentation,
-// eviction, replicas of Redis. Dashboards and exporters expect them.
+// placeholderSections holds the Redis 7.0 fields for features that ringkv lacks: forking, defragmentation, eviction and
+// Redis replication. Dashboards and exporters expect them.
 var notInRingkv = []InfoSection{
 	{"Server", zeros("redis_git_dirty", "io_threads_active", "lru_clock")},
 	{"Clients", zeros("clients_in_timeout_table")},
@@ -17,7 +17,7 @@ var notInRingkv = []InfoSection{
 		"rdb_saves", "rdb_last_cow_size", "rdb_last_load_keys_expired", "rdb_last_load_keys_loaded", "aof_rewrites",
 		"aof_rewrites_consecutive_failures", "aof_last_cow_size", "module_fork_in_progress", "module_fork_last_cow_size"),
 		InfoField{"current_fork_perc", "0.00"},
-		// -1 is Redis's word for never.
+		// Redis uses -1 for never.
 		InfoField{"rdb_last_bgsave_time_sec", "-1"}, InfoField{"rdb_current_bgsave_time_sec", "-1"},
 		InfoField{"aof_last_rewrite_time_sec", "-1"}, InfoField{"aof_current_rewrite_time_sec", "-1"})},
 	{"Stats", append(zeros(

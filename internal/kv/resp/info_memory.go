@@ -6,13 +6,13 @@ import (
 	"strconv"
 )
 
-// memoryInfo tells of the process's memory, beside what the backend says of the data's.
+// memoryInfo returns process memory fields that complement the backend's fields about data size.
 func (s *Server) memoryInfo(backend []InfoSection) InfoSection {
 	data, err := strconv.ParseUint(fieldOf(backend, "Memory", "used_memory"), 10, 64)
 	if err != nil {
 		return InfoSection{Name: "Memory"}
 	}
-	limit, _ := strconv.ParseUint(fieldOf(backend, "Memory", "maxmemory"), 10, 64)       // 0: there is none
+	limit, _ := strconv.ParseUint(fieldOf(backend, "Memory", "maxmemory"), 10, 64)       // 0 if unlimited
 	peak, _ := strconv.ParseUint(fieldOf(backend, "Memory", "used_memory_peak"), 10, 64) // 0 if it is unknown
 	allocated, active, mapped := heap()
 	resident, total := residentMemory(), machineMemory()
@@ -47,8 +47,7 @@ func (s *Server) memoryInfo(backend []InfoSection) InfoSection {
 	}, s.budgetInfo()...)}
 }
 
-// heap returns how many bytes of Go's heap are objects, are in blocks with objects, and are taken
-// from the system.
+// heapStats returns the bytes of the Go heap that are in objects, in spans with objects, and obtained from the OS.
 func heap() (allocated, active, mapped uint64) {
 	samples := []metrics.Sample{
 		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/unused:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
@@ -81,7 +80,7 @@ func percent(a, b uint64) string {
 	return fmt.Sprintf("%.2f%%", 100*float64(a)/float64(b))
 }
 
-// humanBytes writes bytes as Redis does for people.
+// humanBytes formats a size like the _human fields of Redis.
 func humanBytes(n uint64) string {
 	f, unit := float64(n), 0
 	for ; f >= 1024 && unit < 6; unit++ {

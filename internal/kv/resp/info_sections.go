@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/access"
 )
 
-// mode is how clients are told to talk to the listener.
+// mode returns the server mode that INFO and HELLO report for the connection's listener.
 func (c *conn) mode() string {
 	if c.port.cluster {
 		return "cluster"
@@ -51,7 +51,7 @@ func (s *Server) serverInfo(c *conn) InfoSection {
 		number("server_time_usec", now.UnixMicro()),
 		number("uptime_in_seconds", int64(up.Seconds())),
 		number("uptime_in_days", int64(up.Hours()/24)),
-		// How often the node looks after memory and timeouts.
+		// The frequency of the node's memory and timeout checks.
 		number("hz", 10),
 		number("configured_hz", 10),
 		{"executable", executable},
@@ -91,7 +91,7 @@ func (s *Server) clientsInfo() InfoSection {
 	}}
 }
 
-// statsInfo takes how many keys have expired.
+// statsInfo returns the Stats section, given the number of expired keys.
 func (s *Server) statsInfo(expired int64) InfoSection {
 	t, tracks := s.stats.totals(), s.tracks()
 	commands, in, out := s.stats.rates()
@@ -130,8 +130,7 @@ func (s *Server) statsInfo(expired int64) InfoSection {
 	}}
 }
 
-// replicationInfo is for clients, to which every node is a master without replicas:
-// those of a partition are no business of theirs.
+// replicationInfo reports the node as a master without replicas. Partition replicas are not visible to clients.
 func (s *Server) replicationInfo() InfoSection {
 	return InfoSection{"Replication", []InfoField{
 		{"role", "master"},

@@ -133,10 +133,10 @@ func TestInfoCountsTheKeysThatReadsFindAndMiss(t *testing.T) {
 	require.Contains(t, infoOf(t, c, "stats"), "keyspace_hits:4\r\nkeyspace_misses:3\r\n")
 }
 
-// later has DBSIZE and what INFO asks answered when the test lets it.
+// asyncBackend runs each call on its own goroutine, after passing it to intercept.
 type later struct {
 	*fake
-	answer func(*command.Call) // returns when the call may be answered, or has answered it
+	answer func(*command.Call) // may block or complete the call
 }
 
 func (l later) Submit(calls []*command.Call) {
@@ -193,13 +193,13 @@ func TestInfoInAPipelineIsAnsweredInItsPlace(t *testing.T) {
 	require.Contains(t, c.ask("INFO commandstats"), "cmdstat_info:calls=2,")
 }
 
-// Dashboards poll INFO: while leaders do not answer they get the last numbers, and never more
-// than one question is under way.
+// Dashboards poll INFO. While leaders do not answer, INFO returns the previous counts, and at most one query is in
+// flight.
 func TestInfoGoesOnWithoutAnAnswer(t *testing.T) {
 	const refusal = "CLUSTERDOWN partition 0 has no reachable leader: the command was not executed"
 	var down, older atomic.Bool
 	var asking, most atomic.Int32
-	var barrier sync.RWMutex // locked to hold the answers back
+	var barrier sync.RWMutex // locked to delay the replies
 	l := later{newFake(), func(c *command.Call) {
 		if c.Spec.IsWrite() {
 			return

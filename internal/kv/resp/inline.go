@@ -6,8 +6,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// inline reads a command that is a line of words, as people type it. It returns
-// true and no new arguments for an empty line.
+// inline parses an inline command, a line of space-separated words. For an empty line it returns true and appends no
+// arguments.
 func (p *parser) inline(args [][]byte) ([][]byte, bool, error) {
 	rest := p.buf[p.next:]
 	end := bytes.IndexByte(rest, '\n')

@@ -13,14 +13,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// userKeeper is a keeper of users without a cluster.
+// fakeUserStore stores users in memory.
 type userKeeper struct {
 	users  atomic.Pointer[access.Users]
 	mu     sync.Mutex
 	listen []func(*access.Users)
 }
 
-// keep returns a keeper that begins with the users that rules make, each "name rule ...".
+// newUserStore returns a store with the given users, each specified as "name rule ...".
 func keep(t testing.TB, rules ...string) *userKeeper {
 	k := &userKeeper{}
 	k.users.Store(access.Open())
@@ -40,7 +40,7 @@ func (k *userKeeper) Users() *access.Users { return k.users.Load() }
 
 func (k *userKeeper) OnUsers(f func(*access.Users)) { k.listen = append(k.listen, f) }
 
-// ChangeUsers passes the new users on as a document, as a cluster does.
+// ChangeUsers encodes and decodes the new users before publishing them, as a cluster does.
 func (k *userKeeper) ChangeUsers(_ context.Context, c cluster.ChangeUsers) (*cluster.UsersStatus, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -12,40 +12,39 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// keyspace knows how many keys there are, for INFO: on a plain port in the whole cluster, as
-// DBSIZE counts them, on one for cluster clients those that this node leads. The leaders of all
-// partitions are asked. Whoever polls INFO costs them little: one question is under way at a
-// time, and all who come meanwhile share the next.
+// keyspace caches key counts for INFO. On the plain port it counts the whole cluster, like DBSIZE; on the cluster port
+// it counts the keys that this node leads. A refresh queries the leaders of all partitions. To keep polling cheap, only
+// one query is in flight at a time, and callers that arrive meanwhile share the next one.
 type keyspace struct {
-	mu      sync.Mutex                          // held while a question is under way; guards the next four
-	began   time.Time                           // when the last question was asked
-	failed  bool                                // not all have answered it
-	olderAt time.Time                           // when there was a leader that did not understand it
-	last    map[uint32]operations.PartitionKeys // its answer about database 0, by partition
+	mu      sync.Mutex                          // held during a query; guards the next four fields
+	began   time.Time                           // start of the last query
+	failed  bool                                // some leader did not answer the last query
+	olderAt time.Time                           // when a leader last did not support the query
+	last    map[uint32]operations.PartitionKeys // last result for database 0, by partition
 
-	known     atomic.Pointer[keyCounts] // nil: nothing is
-	forgotten atomic.Int64              // how many of the ended keys are no longer told of
+	known     atomic.Pointer[keyCounts] // nil before the first result
+	forgotten atomic.Int64              // expired count at the last reset
 }
 
-// keyCounts is an answer.
+// keyCounts is the result of a query.
 type keyCounts struct {
 	at        time.Time
 	databases [ring.Databases]databaseCounts
-	ended     int64 // keys that have expired
+	ended     int64
 }
 
 type databaseCounts struct{ keys, expiring, meanTTL int64 }
 
 const (
-	// keyspacePatience is how long INFO waits for the leaders; most elections take less. Beyond
-	// it the last answer stands, and keyspace_age_seconds says how old it is.
+	// keyspaceTimeout is how long INFO waits for the leaders; most elections are shorter. After that INFO shows the
+	// previous result, and keyspace_age_seconds gives its age.
 	keyspacePatience = time.Second
-	// olderPause is for how long a cluster with nodes of an older build, in the midst of an
-	// upgrade, is only asked what these understand.
+	// oldVersionBackoff is how long only DBSIZE is used after an older node, during an upgrade, did not support the
+	// full query.
 	olderPause = 10 * time.Second
 )
 
-// refresh makes known what is true now, unless not all leaders answer. It waits for them.
+// refresh queries the leaders and waits for them. It keeps the previous counts unless all of them answer.
 func (k *keyspace) refresh(b Backend, p port) {
 	arrived := time.Now()
 	k.mu.Lock()
@@ -81,13 +80,13 @@ func (k *keyspace) refresh(b Backend, p port) {
 	}
 }
 
-// learn adds the partitions up.
+// update sums the partitions' counts.
 func (k *keyspace) learn(partitions []operations.PartitionKeys) {
 	sum, first := &keyCounts{at: k.began}, k.last == nil
 	if before := k.known.Load(); before != nil {
 		sum.ended = before.ended
 	}
-	var left [ring.Databases]float64 // of all keys that expire: an integer may be too small
+	var left [ring.Databases]float64 // an integer could overflow
 	now := make(map[uint32]operations.PartitionKeys, len(partitions))
 	for _, p := range partitions {
 		database := p.Database % ring.Databases
@@ -99,8 +98,8 @@ func (k *keyspace) learn(partitions []operations.PartitionKeys) {
 			continue
 		}
 		now[p.Partition] = p
-		// Copies that were made at the same revision count alike. What another one has counted
-		// says something only together with its next answer.
+		// Expiry counters are comparable only between replicas created at the same revision. The count from any other
+		// replica serves only as the baseline for its next result.
 		if before, known := k.last[p.Partition]; first || known && before.Since == p.Since {
 			sum.ended += max(p.Ended-before.Ended, 0)
 		}
@@ -114,7 +113,7 @@ func (k *keyspace) learn(partitions []operations.PartitionKeys) {
 	k.known.Store(sum)
 }
 
-// learnSize takes the reply of DBSIZE where there is no better answer.
+// updateFromDBSize falls back to the DBSIZE reply if the full query failed.
 func (k *keyspace) learnSize(reply []byte) {
 	var keys int64
 	if _, err := fmt.Sscanf(string(reply), ":%d\r\n", &keys); err != nil || !k.failed {
@@ -131,15 +130,15 @@ func (k *keyspace) learnSize(reply []byte) {
 	k.known.Store(&sum)
 }
 
-// reset has ended keys counted from zero.
+// reset restarts the count of expired keys from zero.
 func (k *keyspace) reset() {
 	if known := k.known.Load(); known != nil {
 		k.forgotten.Store(known.ended)
 	}
 }
 
-// infoFields returns the fields of INFO's section Keyspace, how many keys have expired, and the
-// age of both in seconds, -1 if nothing is known.
+// infoFields returns the fields of INFO's Keyspace section, the number of expired keys, and the age of both in seconds.
+// The age is -1 if there is no result yet.
 func (k *keyspace) infoFields() (fields []InfoField, ended, age int64) {
 	c := k.known.Load()
 	if c == nil {

@@ -13,11 +13,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// latencySamples is how many samples of an event are kept, as in Redis.
+// latencySamples is the number of samples kept per event, as in Redis.
 const latencySamples = 160
 
-// latencyMonitor keeps when commands took longer than its threshold. Its events are
-// "command" and, for those that Redis calls fast, "fast-command".
+// latencyMonitor records when commands exceeded its threshold. Its events are "command" and, for commands that Redis
+// flags as fast, "fast-command".
 type latencyMonitor struct {
 	threshold atomic.Int64 // nanoseconds; 0: off
 
@@ -26,13 +26,13 @@ type latencyMonitor struct {
 }
 
 type latencyEvent struct {
-	samples []latencySample // one a second at most, oldest first
-	most    int64           // milliseconds
+	samples []latencySample // at most one per second, oldest first
+	most    int64           // all-time maximum
 }
 
-type latencySample struct{ at, millis int64 } // seconds since the epoch
+type latencySample struct{ at, millis int64 } // at is in Unix seconds
 
-// isSlow tells whether a time is one to be noted.
+// isSlow reports whether a duration reaches the threshold.
 func (l *latencyMonitor) isSlow(took time.Duration) bool {
 	t := l.threshold.Load()
 	return t > 0 && int64(took) >= t

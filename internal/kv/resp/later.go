@@ -2,11 +2,10 @@ package resp
 
 import "github.com/ringkv/ringkv/internal/kv/command"
 
-// answerLater lets the command that a handler is answering have its reply from another
-// goroutine, which may wait as a handler may not. r is the handler's. It returns false where that
-// is impossible: inside of EXEC, which makes all its replies at once.
+// replyAsync produces the current command's reply on another goroutine, which, unlike a handler, may block. r is the
+// handler's reply. It returns false inside EXEC, which builds all of its replies at once.
 func (c *conn) answerLater(r *command.Reply, answer func(r *command.Reply)) bool {
-	if c.driver == nil { // see inquire
+	if c.driver == nil { // see executeForScript
 		answer(r)
 		return true
 	}
@@ -17,12 +16,12 @@ func (c *conn) answerLater(r *command.Reply, answer func(r *command.Reply)) bool
 	return true
 }
 
-// replace has another goroutine make the reply to the command that was answered last.
+// replaceReply produces the reply to the most recent command on another goroutine.
 func (c *conn) replace(answer func(r *command.Reply)) {
 	g := &c.group
 	own := c.calls[g.size-1]
-	// The command's own call is complete when the handler returns. It stays without a reply and
-	// is not counted; the next one takes its place.
+	// The command's own call completes when the handler returns. It gets no reply and is not counted; a new call
+	// replaces it.
 	later := c.call(g.size, own.Spec, own.Args)
 	g.size++
 	own.Spec = nil

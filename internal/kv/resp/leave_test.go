@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// keeper is a backend without a leader: it keeps what it gets.
+// holdingBackend holds calls without completing them, like a backend without a leader.
 type keeper struct {
 	*fake
 	kept chan *command.Call
@@ -25,8 +25,7 @@ func (k keeper) Submit(calls []*command.Call) {
 	}
 }
 
-// TestTheBackendHearsWhenAClientLeaves, however it does, while its command waits. One that
-// has nothing to say is still there.
+// The backend sees every kind of disconnect while a command is pending. A client that is merely idle is not reported.
 func TestTheBackendHearsWhenAClientLeaves(t *testing.T) {
 	k := keeper{newFake(), make(chan *command.Call, 1)}
 	s, address := start(t, k, Options{})

@@ -13,37 +13,36 @@ import (
 
 const (
 	errNoAuth = "NOAUTH Authentication required."
-	// errNoAuthHello begins as that of Redis, by which clients know it.
+	// errNoAuthHello starts like the Redis error, because clients match on that prefix.
 	errNoAuthHello = "NOAUTH HELLO must be called with the client already authenticated, or with credentials: HELLO 3 AUTH name password"
-	// errNoUsersYet is no WRONGPASS, which clients take for the last word.
+	// errNoUsersYet avoids WRONGPASS, which clients treat as permanent.
 	errNoUsersYet    = "NOAUTH this node has not received the cluster's user list yet: try again shortly, or use another node"
 	errWrongPassword = "WRONGPASS invalid username-password pair or user is disabled."
 	errNoPassword    = "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?"
 
-	// maxFailedLogins is after how many failed logins a connection ends.
+	// maxFailedLogins is the number of failed logins after which a connection is closed.
 	maxFailedLogins = 10
 )
 
-// identity is who a client is. Its fields belong to the connection's driver, except for login and
-// strangerSince.
+// identity is a client's authentication state. Its non-atomic fields are owned by the connection's driver.
 type identity struct {
-	users *access.Users // by which the rest was decided
-	user  *access.User  // whose rights the client has; nil: nobody's, it has to log in
-	free  bool          // the user may do everything, so there is nothing to check
-	// displaced: the client was served without a login, and has to log in by now.
+	users *access.Users // the user list from which the other fields were derived
+	user  *access.User  // the effective user; nil if the client must log in
+	free  bool          // the user has all permissions, so checks are skipped
+	// loginNowRequired is set if the client was served anonymously but must now log in.
 	displaced bool
-	// failed counts failed logins.
-	failed int
-	// login is as whom the client has logged in; nil: it has not. Any goroutine may look at it.
+	failed    int
+	// login is the user that the client logged in as, or nil. Any goroutine may read it.
 	login atomic.Pointer[access.User]
-	proof atomic.Pointer[access.Proof] // of that login
-	// strangerSince is since when the client has to log in, in Unix nanoseconds; 0: it need not.
+	proof atomic.Pointer[access.Proof] // identifies the password used for login
+	// unauthenticatedSince is when the client started to need a login, in Unix nanoseconds, or 0 if it needs none.
 	strangerSince atomic.Int64
-	// changing: the client is changing users, and hears of it before its own connection ends.
+	// changingUsers is set while the client changes users, so that it gets the reply before the change closes its own
+	// connection.
 	changing atomic.Bool
 }
 
-// users returns who may use the cluster now.
+// users returns the current user list.
 func (s *Server) users() *access.Users {
 	if s.options.Access == nil {
 		return access.Open()
@@ -51,8 +50,8 @@ func (s *Server) users() *access.Users {
 	return s.options.Access.Users()
 }
 
-// knowUsers takes note of users that have changed. It returns false if the client's own login has
-// ended: then the connection does, too.
+// refreshUser applies changes to the user list. If the client's login has been revoked, it marks the connection for
+// closing and returns false.
 func (c *conn) knowUsers() bool {
 	now := c.server.users()
 	if now == c.users {
@@ -73,7 +72,7 @@ func (c *conn) knowUsers() bool {
 	return true
 }
 
-// become gives the client the rights of a user; nil: none.
+// setUser sets the client's effective user. A nil user has no permissions.
 func (c *conn) become(user *access.User) {
 	c.user, c.free = user, user != nil && user.Unrestricted()
 	c.parser.stranger = user == nil
@@ -85,8 +84,8 @@ func (c *conn) become(user *access.User) {
 	}
 }
 
-// logIn makes the client a user, if the password is right, and returns the error reply if not. That
-// is held back when there were many like it: the reply of this client, and nothing else.
+// logIn authenticates the client, or returns an error reply. After many failed attempts the reply is delayed, without
+// blocking other clients.
 func (c *conn) logIn(name, password string) (problem string) {
 	c.knowUsers()
 	user, ok := c.users.Login(name, password)
@@ -94,7 +93,7 @@ func (c *conn) logIn(name, password string) (problem string) {
 	case ok:
 	case c.users == access.Closed():
 		return errNoUsersYet
-	case c.users.Revision() == 0: // there is nothing to guess
+	case c.users.Revision() == 0: // no passwords exist, so there is nothing to throttle
 		return errWrongPassword
 	default:
 		c.nap = c.server.audit.LoginFailed(c.users, name, c.from())
@@ -107,14 +106,14 @@ func (c *conn) logIn(name, password string) (problem string) {
 	c.displaced = false
 	c.login.Store(user)
 	c.proof.Store(new(access.ProofOf(password)))
-	if user == c.users.Anonymous() { // everybody is, so it says nothing
+	if user == c.users.Anonymous() { // equivalent to not logging in
 		c.login.Store(nil)
 	}
 	c.become(user)
 	return ""
 }
 
-// userNow returns whose rights the client has at this moment, or nil. Any goroutine may call it.
+// currentUser returns the client's effective user under the latest user list, or nil. Any goroutine may call it.
 func (c *conn) userNow() *access.User {
 	now := c.server.users()
 	if login := c.login.Load(); login != nil {
@@ -123,8 +122,8 @@ func (c *conn) userNow() *access.User {
 	return now.Anonymous()
 }
 
-// hasOldPassword tells whether the client's user has got a newer password since than the client
-// came with. Any goroutine may call it.
+// hasOldPassword reports whether the user has a newer password than the one that the client logged in with. Any
+// goroutine may call it.
 func (c *conn) hasOldPassword() bool {
 	proof := c.proof.Load()
 	if proof == nil || c.login.Load() == nil {
@@ -134,7 +133,7 @@ func (c *conn) hasOldPassword() bool {
 	return now != nil && now.IsOld(*proof)
 }
 
-// userName is how CLIENT LIST calls the client's user. Any goroutine may call it.
+// userName returns the user name that CLIENT LIST shows. Any goroutine may call it.
 func (c *conn) userName() string {
 	if login := c.login.Load(); login != nil {
 		return login.Name()
@@ -142,7 +141,7 @@ func (c *conn) userName() string {
 	return access.DefaultName
 }
 
-// from says where the client is, for the account of refusals.
+// auditSource describes the client for the audit log.
 func (c *conn) from() access.From {
 	context := "toplevel"
 	if c.multi != nil {
@@ -151,8 +150,8 @@ func (c *conn) from() access.From {
 	return access.From{Address: c.remote, Bare: !c.port.tls, Context: context, Client: func() string { return c.describe(time.Now()) }}
 }
 
-// mayNot tells whether the client may not execute a command, and makes the refusal. The spec is nil
-// if there is none for the arguments.
+// denies reports whether the client lacks permission for a command, and if so sets c.rejection. spec is nil if args did
+// not resolve to a command.
 func (c *conn) mayNot(spec *command.Spec, args [][]byte) bool {
 	if c.user == nil {
 		if known := catalog.Commands.Lookup(args[0]); known != nil && known.Flags&command.NoAuth != 0 {
@@ -161,7 +160,7 @@ func (c *conn) mayNot(spec *command.Spec, args [][]byte) bool {
 		c.server.audit.NoLogin()
 		c.refusal.Reset()
 		c.refusal.Error(errNoAuth)
-		// Libraries log in when they connect, so one that knows the password will now.
+		// Client libraries log in when they connect, so closing makes one that has the password use it.
 		c.closing = c.closing || c.displaced
 		return true
 	}
@@ -182,7 +181,7 @@ func (c *conn) mayNot(spec *command.Spec, args [][]byte) bool {
 	return true
 }
 
-// checkAgain checks what was held back once more: the users may have changed meanwhile.
+// recheckPermissions authorizes a delayed group again, because users may have changed in the meantime.
 func (c *conn) checkAgain() {
 	g, before := &c.group, c.users
 	if c.knowUsers(); c.users == before || c.free {

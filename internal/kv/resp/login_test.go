@@ -42,7 +42,7 @@ func TestNobodyIsServedWithoutALoginWhereOneIsNeeded(t *testing.T) {
 	}
 }
 
-// A node that starts may not know yet who may use its cluster.
+// A starting node may not have received the user list yet.
 func TestAPasswordIsNotWrongBeforeUsersAreKnown(t *testing.T) {
 	k := keep(t)
 	k.users.Store(access.Closed())
@@ -60,7 +60,7 @@ func TestACommandNeedsItsRightsWhereverItStands(t *testing.T) {
 	k := keep(t, "app on >a ~app:* %R~price:* +@all -flushdb", "free on >f ~* +@all")
 	_, address := start(t, newFake(), Options{Access: k})
 	free := dial(t, address)
-	free.do("SET price:1 9\r\nSET other 1", "+OK\r\n+OK\r\n") // the cluster is open for whoever does not log in
+	free.do("SET price:1 9\r\nSET other 1", "+OK\r\n+OK\r\n") // anonymous access is enabled
 	c := dial(t, address)
 	c.do("AUTH app a", "+OK\r\n")
 	c.do("GET price:1", "$1\r\n9\r\n")
@@ -72,7 +72,7 @@ func TestACommandNeedsItsRightsWhereverItStands(t *testing.T) {
 	c.do("MULTI\r\nSET app:1 1\r\nSET other 2\r\nEXEC", "+OK\r\n+QUEUED\r\n"+noKey+"-EXECABORT Transaction discarded because of previous errors.\r\n")
 	c.do("GET app:1", "$-1\r\n")
 
-	// Rules that change before EXEC count for all that was queued.
+	// Rules that change before EXEC apply to all queued commands.
 	for rule, want := range map[string]string{
 		"app +get":           "*2\r\n+OK\r\n$4\r\nPONG\r\n",
 		"app >another":       "*2\r\n+OK\r\n$4\r\nPONG\r\n",
@@ -90,7 +90,7 @@ func TestACommandNeedsItsRightsWhereverItStands(t *testing.T) {
 	}
 }
 
-// CLIENT PAUSE holds commands back, and users may change until it ends.
+// Users may change while CLIENT PAUSE delays a command.
 func TestWhatWasHeldBackIsCheckedAgain(t *testing.T) {
 	k := keep(t, "app on >a ~app:* +@all")
 	s, address := start(t, newFake(), Options{Access: k})
@@ -145,11 +145,11 @@ func TestAChangeOfUsersIsInForceOnOpenConnections(t *testing.T) {
 	off.expectClosed()
 	gone.expectClosed()
 
-	// Who sets the password stays, others have to log in.
+	// The client that sets the password stays authenticated; others must log in.
 	admin.do("CONFIG SET requirepass secret timeout 0\r\nPING\r\nCONFIG GET requirepass", "+OK\r\n+PONG\r\n*2\r\n$11\r\nrequirepass\r\n$0\r\n\r\n")
 	prompt.do("AUTH secret\r\nPING", "+OK\r\n+PONG\r\n")
 	anonymous.do("PING", noAuth)
-	anonymous.expectClosed() // so that it connects again, and logs in
+	anonymous.expectClosed() // so that it reconnects and logs in
 	app.do("PING", "+PONG\r\n")
 	admin.do("ACL SETUSER app on +nosuch", "-ERR Error in ACL SETUSER modifier '+nosuch': Unknown command or category name in ACL\r\n")
 	admin.do("ACL DELUSER default", "-ERR The 'default' user cannot be removed\r\n")
@@ -163,7 +163,7 @@ func TestAChangeOfUsersIsInForceOnOpenConnections(t *testing.T) {
 	last.expectClosed()
 }
 
-// Guesses are answered later and later. A right password is not, nor is anybody else.
+// Failed logins are delayed progressively. A correct password and other clients are not delayed.
 func TestGuessingIsSlowAndLocksNobodyOut(t *testing.T) {
 	_, address := start(t, newFake(), Options{Access: keep(t, "default resetpass >secret")})
 	other := dial(t, address)
@@ -191,7 +191,7 @@ func TestGuessingIsSlowAndLocksNobodyOut(t *testing.T) {
 	require.Less(t, time.Since(began), firstWaits)
 }
 
-// firstWaits is how long the sixth failed login of a minute and the seventh wait together.
+// firstLoginDelays is the combined delay of the sixth and seventh failed logins in a minute.
 const firstWaits = 300 * time.Millisecond
 
 func TestLittleIsTakenFromWhoHasNotLoggedIn(t *testing.T) {
@@ -210,7 +210,7 @@ func TestLittleIsTakenFromWhoHasNotLoggedIn(t *testing.T) {
 	member.expect("+OK\r\n+OK\r\n")
 	first := dial(t, address)
 	first.do("PING", noAuth)
-	for range 10 { // more than there are places
+	for range 10 { // more than MaxConnections
 		dial(t, address).do("PING", noAuth)
 	}
 	first.expectClosed()
@@ -218,8 +218,7 @@ func TestLittleIsTakenFromWhoHasNotLoggedIn(t *testing.T) {
 	require.Eventually(t, func() bool { return s.strangers.Load() <= 4 }, 10*time.Second, time.Millisecond)
 }
 
-// Passwords that cannot occur otherwise are sent in every place, and looked for in all that is
-// kept and shown.
+// The test sends distinctive passwords in every possible position and searches all output and logs for them.
 func TestPasswordsAreShownNowhere(t *testing.T) {
 	var log lockedBuffer
 	k := keep(t, "default resetpass >planted-1", "app on >planted-2 +get ~a")

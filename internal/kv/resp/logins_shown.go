@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Login is how many clients are connected as a user. OldHosts are from where some of them came with a password that is not
-// the newest.
+// Login counts the clients connected as one user. OldHosts lists the hosts of the clients that did not use the newest
+// password.
 type Login struct {
 	User     string
 	Clients  int

@@ -15,65 +15,61 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// loop is a goroutine that serves many connections. In each round it asks epoll which
-// clients have sent something, parses that, gives the backend the commands of all of them
-// at once, and answers those whose commands have ended. With a goroutine for each
-// connection somebody would have to be woken for each: beside that, a command costs
-// little.
+// loop is an event loop that serves many connections on one goroutine. In each round it polls epoll for readable
+// sockets, parses their input, submits the commands of all clients as one batch, and replies to completed commands. A
+// goroutine per connection would need a wakeup for each, which costs more than a typical command.
 //
-// The loop waits in Go's own poller, which takes the epoll instance for one more
-// connection. So no thread blocks for it.
+// The loop waits in the Go runtime's poller, which treats the epoll instance as another file, so it does not block a
+// thread.
 type loop struct {
 	server *Server
 	epoll  int
-	poll   syscall.RawConn // of epoll
-	file   *os.File        // that poll belongs to
+	poll   syscall.RawConn // raw handle of the epoll instance
+	file   *os.File        // owns poll
 	look   func(uintptr) bool
 
 	mu      sync.Mutex
-	resumed []*conn // that have news; guarded by mu
-	asleep  bool    // the loop has to be woken; guarded by mu
-	woken   bool    // it was, by a deadline that has to go again; guarded by mu
-	over    bool    // no connection is left, and none will come; guarded by mu
+	resumed []*conn // connections to run; guarded by mu
+	asleep  bool    // the loop needs a wakeup; guarded by mu
+	woken   bool    // wake set a deadline that must be cleared; guarded by mu
+	over    bool    // no connections remain or will be added; guarded by mu
 
 	// Owned by the goroutine.
 
-	conns  []*conn // by the number that epoll knows them by; nil where one is free
+	conns  []*conn // indexed by slot; nil if the slot is free
 	free   []int32
-	news   []*conn // resumed of the last round, for its memory
-	hungry []*conn // have sent more than was read
+	news   []*conn // the previous resumed slice, kept for reuse
+	hungry []*conn // connections with input left to read
 	batch  []*command.Call
 	events [128]unix.EpollEvent
-	ready  int // how many of them there are
-	heard  int // events since the loop last let others run
-	// partial are connections with calls under way that may hold up replies of others; the
-	// timer looks after them.
+	ready  int // number of valid entries in events
+	heard  int // events handled since the last yield
+	// partial lists connections whose in-flight calls may be holding back completed replies. The timer flushes them.
 	partial []*conn
 	timer   *time.Timer
-	graced  bool // the timer runs
+	graced  bool
 }
 
-// polled is what a loop knows of a connection, and its wire.
+// polledSocket is a loop's per-connection state. It implements clientSocket.
 type polled struct {
-	number   int32 // in conns; -1 before it is there
+	number   int32 // index in loop.conns; -1 until registered
 	need     need
-	readable bool // there may be something to read
-	ended    bool // nothing more is heard from the socket after what is readable
-	listed   bool // in partial
-	hungry   bool // in the loop's list of that name
+	readable bool // input may be available
+	ended    bool // no further events will follow the remaining input
+	listed   bool // listed in loop.partial
+	hungry   bool // listed in loop.unread
 
 	mu     sync.Mutex
-	socket int // -1: closed; guarded by mu
+	socket int // -1 if closed; guarded by mu
 }
 
-// yieldAfter is after how many events a loop lets others run. Until then they may have no
-// processor: Go's monitor interrupts a goroutine only after some 10 ms. Eight events take
-// 0.1 to 0.3 ms. After 64 the hand-overs of a node that stops took up to twice as long,
-// because each has a dozen steps.
+// yieldAfter is the number of events after which a loop yields. Until then other goroutines may get no CPU, because the
+// runtime preempts only after about 10 ms. Eight events take 0.1 to 0.3 ms. With 64, the leadership transfers of a
+// stopping node, which have a dozen steps each, took up to twice as long.
 const yieldAfter = 8
 
-// longAgo is the deadline that ends a loop's sleep. Go's poller then has the goroutine run
-// without asking the system for anything.
+// pastDeadline is the deadline that wakes a sleeping loop. The runtime's poller then schedules the goroutine without a
+// system call.
 var longAgo = time.Unix(1, 0)
 
 func newLoop(s *Server) (*loop, error) {
@@ -82,10 +78,10 @@ func newLoop(s *Server) (*loop, error) {
 		return nil, err
 	}
 	l := &loop{server: s, epoll: epoll}
-	l.look = l.seeEvents // made once: it would be an allocation a round
+	l.look = l.seeEvents // bound once to avoid an allocation per round
 	if err = unix.SetNonblock(epoll, true); err == nil {
 		l.file = os.NewFile(uintptr(epoll), "epoll")
-		if err = l.file.SetReadDeadline(time.Time{}); err == nil { // else Go's poller did not take it
+		if err = l.file.SetReadDeadline(time.Time{}); err == nil { // fails if the runtime cannot poll the file
 			l.poll, err = l.file.SyscallConn()
 		}
 	}
@@ -106,8 +102,8 @@ func (l *loop) close() {
 	}
 }
 
-// take makes a connection the loop's, which begins with it when it is resumed. It returns
-// false if it cannot.
+// take transfers a connection to the loop, which starts serving it when it is first resumed. It returns false if the
+// socket is not supported.
 func (l *loop) take(c *conn, socket net.Conn) bool {
 	tcp, ok := socket.(*net.TCPConn)
 	if !ok {
@@ -121,7 +117,7 @@ func (l *loop) take(c *conn, socket net.Conn) bool {
 	if raw.Control(func(fd uintptr) { own, err = unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0) }) != nil || err != nil {
 		return false
 	}
-	socket.Close() // Go's poller has no more to do with it
+	socket.Close() // removes it from the runtime's poller
 	c.driver, c.wire = l, &polled{number: -1, need: needInput, socket: own}
 	return true
 }
@@ -137,18 +133,18 @@ func (l *loop) resume(c *conn) {
 	l.wake()
 }
 
-// wake ends the loop's sleep. The caller holds mu.
+// wake wakes the loop. The caller holds mu.
 func (l *loop) wake() {
 	if l.asleep {
 		l.asleep, l.woken = false, true
-		_ = l.file.SetReadDeadline(longAgo) // it worked with the same file before
+		_ = l.file.SetReadDeadline(longAgo) // already succeeded on this file in newLoop
 	}
 }
 
 // stir implements driver.
 func (l *loop) stir(c *conn) { l.resume(c) }
 
-// stop ends the loop when it has no connections.
+// stop ends the loop. It must have no connections left.
 func (l *loop) stop() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -156,7 +152,7 @@ func (l *loop) stop() {
 	l.wake()
 }
 
-// run is the goroutine.
+// run is the loop's goroutine.
 func (l *loop) run() {
 	defer l.close()
 	for l.await() {
@@ -165,7 +161,7 @@ func (l *loop) run() {
 		}
 		if l.heard += l.ready; l.heard >= yieldAfter {
 			l.heard = 0
-			runtime.Gosched() // clients that never pause must not keep the rest of the node waiting
+			runtime.Gosched() // busy clients must not starve the rest of the node
 		}
 		l.ready = 0
 		l.feed()
@@ -174,7 +170,7 @@ func (l *loop) run() {
 	}
 }
 
-// await returns when there is something to do, or false when there never will be.
+// await blocks until there is work. It returns false once the loop is stopped.
 func (l *loop) await() bool {
 	l.mu.Lock()
 	if len(l.resumed) > 0 || len(l.hungry) > 0 {
@@ -199,8 +195,7 @@ func (l *loop) await() bool {
 	return err == nil
 }
 
-// seeEvents asks epoll what has happened, without waiting. It tells whether that was
-// anything.
+// pollEvents polls epoll without blocking and reports whether there are events.
 func (l *loop) seeEvents(uintptr) bool {
 	n, err := unix.EpollWait(l.epoll, l.events[:], 0)
 	if err != nil { // interrupted
@@ -210,11 +205,11 @@ func (l *loop) seeEvents(uintptr) bool {
 	return n > 0
 }
 
-// hear takes note of what happened to a socket.
+// handleEvent handles one epoll event.
 func (l *loop) hear(e *unix.EpollEvent) {
 	c := l.conns[e.Fd]
 	if c == nil {
-		return // it ended in this round
+		return // closed earlier in this round
 	}
 	p := c.wire.(*polled)
 	if e.Events&^unix.EPOLLOUT != 0 {
@@ -232,7 +227,7 @@ func (l *loop) hear(e *unix.EpollEvent) {
 	}
 }
 
-// read takes what a client has sent, as far as there is room, and serves it.
+// read reads once into the connection's buffer and serves the input.
 func (l *loop) read(c *conn, p *polled) {
 	room := c.parser.room()
 	n, err := syscall.Read(p.socket, room)
@@ -244,13 +239,13 @@ func (l *loop) read(c *conn, p *polled) {
 	case err != nil || n == 0:
 		l.end(c, p)
 	default:
-		p.readable = n == len(room) || p.ended // epoll tells of what comes later
+		p.readable = n == len(room) || p.ended // epoll reports later input
 		c.waiting.Store(false)
 		l.next(c, p, c.heard(n))
 	}
 }
 
-// next notes what a connection needs.
+// setNeed records a connection's next need and acts on it.
 func (l *loop) next(c *conn, p *polled, n need) {
 	p.need = n
 	switch n {
@@ -259,7 +254,7 @@ func (l *loop) next(c *conn, p *polled, n need) {
 	case needInput:
 		c.waiting.Store(true)
 		if p.readable {
-			l.isHungry(c, p) // the others first
+			l.isHungry(c, p) // serve other connections first
 		}
 	case needCalls:
 		if !p.listed && (c.group.size > 1 || len(c.out) > 0 || c.pushed.owed.Load() > 0) {
@@ -269,7 +264,7 @@ func (l *loop) next(c *conn, p *polled, n need) {
 	}
 }
 
-// isHungry has a connection read from in the next round.
+// scheduleRead schedules a read from the connection in the next round.
 func (l *loop) isHungry(c *conn, p *polled) {
 	if !p.hungry {
 		p.hungry = true
@@ -277,7 +272,7 @@ func (l *loop) isHungry(c *conn, p *polled) {
 	}
 }
 
-// feed reads on from those that sent more than was read in the last round.
+// readScheduled reads from the connections that have input left over.
 func (l *loop) feed() {
 	n := len(l.hungry)
 	for _, c := range l.hungry[:n] {
@@ -290,7 +285,7 @@ func (l *loop) feed() {
 	l.hungry = l.hungry[:copy(l.hungry, l.hungry[n:])]
 }
 
-// submitBatch gives the backend what this round has brought.
+// submitBatch submits the calls collected in this round.
 func (l *loop) submitBatch() {
 	if len(l.batch) > 0 {
 		l.server.options.Backend.Submit(l.batch)
@@ -299,7 +294,7 @@ func (l *loop) submitBatch() {
 	}
 }
 
-// goOn goes on with the connections that have news.
+// runResumed runs the connections that were resumed.
 func (l *loop) goOn() {
 	l.mu.Lock()
 	l.news, l.resumed = l.resumed, l.news[:0]
@@ -307,7 +302,7 @@ func (l *loop) goOn() {
 	for i, c := range l.news {
 		l.news[i] = nil
 		if c == nil {
-			l.graced = false // the timer's
+			l.graced = false // a nil entry means that the timer fired
 			l.flushPartial()
 			continue
 		}
@@ -324,7 +319,7 @@ func (l *loop) goOn() {
 	l.submitBatch()
 }
 
-// flushPartial sends replies that have waited for others of their group long enough.
+// flushPartial sends the replies that have waited flushGrace for the rest of their group.
 func (l *loop) flushPartial() {
 	waiting := l.partial
 	l.partial = nil
@@ -343,7 +338,7 @@ func (l *loop) flushPartial() {
 	}
 }
 
-// begin has epoll tell of a new connection.
+// register adds a new connection to epoll.
 func (l *loop) begin(c *conn, p *polled) bool {
 	if n := len(l.free); n > 0 {
 		p.number, l.free = l.free[n-1], l.free[:n-1]
@@ -362,7 +357,7 @@ func (l *loop) begin(c *conn, p *polled) bool {
 	return err == nil
 }
 
-// end closes a connection. What it has under way ends later, and nobody is told.
+// closeConn closes a connection. Its in-flight calls complete later, and their replies are discarded.
 func (l *loop) end(c *conn, p *polled) {
 	p.need = needEnd
 	l.conns[p.number] = nil
@@ -374,8 +369,7 @@ func (l *loop) end(c *conn, p *polled) {
 	l.server.left(c)
 }
 
-// hungUp tells whether a client has closed its end of a socket, or the socket is closed,
-// even if there is more to be read.
+// hungUp reports whether the peer has closed the socket or it is closed locally, even if unread input remains.
 func hungUp(socket net.Conn) bool {
 	raw, err := rawConn(socket)
 	if raw == nil {
@@ -386,14 +380,14 @@ func hungUp(socket net.Conn) bool {
 	return err != nil || gone
 }
 
-// untilHungUp returns true when a client has closed its end of a socket that nobody reads from, or
-// false when its read deadline has passed.
+// untilHungUp blocks until the peer closes the socket, and returns true. It returns false if the read deadline passes
+// first. The socket must have no other reader.
 func untilHungUp(socket net.Conn) bool {
 	raw, _ := rawConn(socket)
 	return raw != nil && raw.Read(hasHungUp) == nil
 }
 
-// rawConn returns what a TCP connection is made of; nil: it is none, or it is closed.
+// rawConn returns the underlying TCP socket, or nil if socket is closed or is not TCP.
 func rawConn(socket net.Conn) (syscall.RawConn, error) {
 	if secure, ok := socket.(*tls.Conn); ok {
 		socket = secure.NetConn()
@@ -407,7 +401,7 @@ func rawConn(socket net.Conn) (syscall.RawConn, error) {
 
 func hasHungUp(fd uintptr) bool {
 	events := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
-	_, _ = unix.Poll(events, 0) // interrupted: the next look tells
+	_, _ = unix.Poll(events, 0) // if interrupted, the next poll reports it
 	return events[0].Revents != 0
 }
 
@@ -429,7 +423,7 @@ func (p *polled) Write(b []byte) (int, error) {
 // CloseWrite implements wire.
 func (p *polled) CloseWrite() error { return unix.Shutdown(p.socket, unix.SHUT_WR) }
 
-// Close implements wire: epoll tells the loop, which ends the connection.
+// Close implements clientSocket. It shuts the socket down; the resulting event makes the loop close the connection.
 func (p *polled) Close() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

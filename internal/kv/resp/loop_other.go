@@ -7,7 +7,7 @@ import (
 	"net"
 )
 
-// loop is for Linux only: elsewhere each connection has a goroutine of its own.
+// loop is only implemented on Linux. Elsewhere each connection has its own goroutine.
 type loop struct{}
 
 func newLoop(*Server) (*loop, error) { return nil, errors.ErrUnsupported }
@@ -16,7 +16,7 @@ func (*loop) take(*conn, net.Conn) bool { return false }
 func (*loop) run()                      {}
 func (*loop) stop()                     {}
 
-// hungUp is for Linux only: elsewhere a client is found to have left when it is answered.
+// hungUp is only implemented on Linux. Elsewhere a disconnect is detected when a reply is written.
 func hungUp(net.Conn) bool { return false }
 
 func untilHungUp(net.Conn) bool { return false }

@@ -13,7 +13,7 @@ import (
 // disconnected while others wait for memory.
 const stalledBytes = 1 << 20
 
-// openHolds connects a new connection to the budget.
+// initBudget attaches a new connection to the memory budget.
 func (c *conn) openHolds() {
 	b := c.server.options.Budget
 	c.backpressure.account.Init(b, budget.Replies)
@@ -22,7 +22,7 @@ func (c *conn) openHolds() {
 	c.pushed.slots.Init(b, budget.Backlog)
 }
 
-// closeHolds releases the memory of a connection that has ended.
+// releaseBudget releases the memory of a closed connection.
 func (c *conn) closeHolds() {
 	c.backpressure.account.Close()
 	c.server.keptReplies.Add(-c.backpressure.kept)
@@ -31,7 +31,7 @@ func (c *conn) closeHolds() {
 	c.pushed.close()
 }
 
-// releaseGroup releases the memory of a group that has ended.
+// releaseGroup releases the memory of a finished group.
 func (c *conn) releaseGroup() {
 	c.settleReplies()
 	if c.multi == nil {
@@ -39,7 +39,7 @@ func (c *conn) releaseGroup() {
 	}
 }
 
-// isStalled tells whether the client keeps memory from others by neither reading nor sending. Any goroutine may call it.
+// isStalled reports whether the client holds memory while neither reading nor sending. Any goroutine may call it.
 func (c *conn) isStalled(now time.Time) bool {
 	since, held := c.writingSince.Load(), c.requests.input.Held()+c.requests.queue.Held()
 	if since != 0 {
@@ -61,7 +61,7 @@ func (s *Server) closeStalled(now time.Time) {
 			s.options.Logger.Warn("closing a stalled client: other clients are waiting for its memory", "client", c.id, "address", c.remote)
 			s.stats.outputLimit.Add(1)
 			b.CountRefusal()
-			go c.wire.Close() // with TLS it may wait
+			go c.wire.Close() // closing a TLS connection may block
 		}
 	}
 }
@@ -73,7 +73,7 @@ func (s *Server) backlogLimit() int64 {
 	return min(capacity/2, max(capacity/8, capacity-b.Used()+b.UsedFor(budget.Backlog)))
 }
 
-// shedBacklog disconnects the clients with the most unread messages while all of those together take too much memory.
+// shedBacklog disconnects the clients with the most unread messages until the total backlog is below its limit.
 func (s *Server) shedBacklog() {
 	b := s.options.Budget
 	used := b.UsedFor(budget.Backlog)
@@ -89,7 +89,7 @@ func (s *Server) shedBacklog() {
 	excess := used - s.backlogLimit()/8*7
 	for _, c := range s.connections() {
 		if backlog := c.pushed.backlog(); c.pushed.isOver() {
-			excess -= backlog // it is released in a moment
+			excess -= backlog // about to be released
 		} else if backlog > 0 {
 			debtors = append(debtors, debtor{c, backlog})
 		}

@@ -19,7 +19,7 @@ import (
 
 const mib = 1 << 20
 
-// charging is a backend that runs reads as a replica does, within a budget of 16 MiB, and notes the most that was used of it.
+// budgetBackend runs reads as a replica does, within a 16 MiB budget, and records the peak usage.
 type charging struct {
 	*fake
 	reads  command.Contexts
@@ -56,7 +56,7 @@ func (b *charging) requireReleased(t *testing.T) {
 	require.Eventually(t, func() bool { return b.budget.Used() == 0 }, time.Minute, time.Millisecond)
 }
 
-// skip reads a string of so many bytes.
+// skip reads and discards a bulk string of the given length.
 func (c *client) skip(bytes int) {
 	c.t.Helper()
 	c.expect("$" + strconv.Itoa(bytes) + "\r\n")
@@ -71,7 +71,7 @@ func TestAPipelineOfLargeReadsIsServedWithinTheBudget(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b, address := startCharging(t, Options{})
 			c := dial(t, address)
-			for range 8 { // the window opens
+			for range 8 { // grow the window
 				c.do("PING", "+PONG\r\n")
 			}
 			c.sendBeside(before + "\r\n" + strings.Repeat("GET big\r\nECHO x\r\n", 300))
@@ -185,7 +185,7 @@ func TestLargeRequestsWaitOrAreRefused(t *testing.T) {
 		c.expect("+OK\r\n")
 	}
 	require.LessOrEqual(t, b.peak.Load(), b.budget.Capacity())
-	b.requireReleased(t) // although the clients are still there
+	b.requireReleased(t) // although the clients are still connected
 
 	for name, request := range map[string]string{
 		"bytes":     set(9 * mib),
@@ -224,7 +224,7 @@ func TestTheBacklogOfAllSubscribersIsBounded(t *testing.T) {
 	}
 	slow, healthy := []*client{subscribe("0"), subscribe("1"), subscribe("2")}, subscribe("0")
 	text := []byte(strings.Repeat("m", mib/4))
-	for i := range 3 * 100 { // 25 MiB each, less than one client may be owed
+	for i := range 3 * 100 { // 25 MiB each, below the per-client output limit
 		b.server.subscriptions.Deliver(command.Message{Channel: []byte(strconv.Itoa(i % 3)), Text: text})
 		if i%3 == 0 {
 			_, err := readReply(healthy.in, false)

@@ -17,13 +17,13 @@ import (
 
 var configSetSpec = catalog.Commands.Lookup([]byte("config")).Subcommand([]byte("set"))
 
-// couldReorderMessages reports whether a command must wait for the group so far, because of messages.
+// couldReorderMessages reports whether adding a command to the current group could reorder published messages.
 func (c *conn) couldReorderMessages(spec *command.Spec, args [][]byte) bool {
 	g := &c.group
 	switch {
 	case !g.published && len(g.remote) == 0:
 		return false
-	case spec == execSpec, spec == configSetSpec: // the latter may turn the events of earlier writes on or off
+	case spec == execSpec, spec == configSetSpec: // CONFIG SET may toggle notifications for earlier writes
 		return true
 	case !c.mayPublish(spec, args):
 		return false
@@ -38,8 +38,8 @@ func (c *conn) couldReorderMessages(spec *command.Spec, args [][]byte) bool {
 	return false
 }
 
-// mayPublish reports whether a command is a script that may publish. Cluster clients spread a pipeline over nodes anyway, so
-// their functions are not held back on suspicion.
+// mayPublish reports whether a command is a script that may publish. Cluster clients split a pipeline across nodes
+// anyway, so their function calls are not assumed to publish.
 func (c *conn) mayPublish(spec *command.Spec, args [][]byte) bool {
 	return scripts.MayPublish(spec, args, !c.port.cluster)
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// collector shows the server's statistics to Prometheus.
+// collector exports the server's statistics to Prometheus.
 type collector struct{ server *Server }
 
 // Collector returns the server's metrics, to be registered once.
@@ -114,14 +114,14 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-// count returns how many commands were ever slow.
+// count returns the total number of slow commands recorded.
 func (s *slowlog) count() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return uint64(s.nextID)
 }
 
-// errorKinds returns how many errors there were of each kind that is a word of the protocol's form.
+// errorKinds returns error counts by error code. Codes that are not short uppercase words count as "other".
 func (s *stats) errorKinds() map[string]uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -15,13 +15,13 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// MIGRATE copies keys to another server and deletes each when that has it. Clients go on meanwhile,
-// so a key is deleted only if it has not changed since it was copied; otherwise it is copied again.
+// MIGRATE copies keys to another server and deletes each once the target has it. Other clients keep running, so a key
+// is deleted only if it is unchanged since it was copied; otherwise it is copied again.
 
 const (
-	// migrateTime is how long the other server may take for an answer where the client says 0.
+	// defaultMigrateTimeout is the timeout for each request to the target if the client passes 0.
 	migrateTime = time.Second
-	// migrateTries is how often a key is copied that changes all the time.
+	// maxMigrateAttempts bounds how often a key that keeps changing is copied.
 	migrateTries = 20
 )
 
@@ -30,13 +30,13 @@ var migrateSpec = catalog.Commands.Lookup([]byte("migrate"))
 type migration struct {
 	server   *Server
 	address  string
-	layout   ring.Layout // of the databases here
-	from     int         // the database here
-	database string      // the one there
+	layout   ring.Layout // of the local databases
+	from     int
+	database string
 	patience time.Duration
-	keeps    bool // the keys stay here
+	keeps    bool // the COPY option
 	replaces bool
-	login    []string // nil: none
+	login    []string // the AUTH command; nil if none
 	keys     []string
 }
 
@@ -55,7 +55,7 @@ func migrate(c *conn, args [][]byte, r *command.Reply) {
 	c.group.alone = true
 }
 
-// parse copies what it needs of the arguments, and returns the error reply if they make no sense.
+// parse copies the arguments that it needs, and returns an error reply if they are invalid.
 func (m *migration) parse(args [][]byte) (problem string) {
 	timeout, ok := command.ParseInt(args[5])
 	database, okToo := command.ParseInt(args[4])
@@ -95,17 +95,17 @@ func (m *migration) parse(args [][]byte) (problem string) {
 	return ""
 }
 
-// ask executes a command here.
+// executeLocal executes a command in this cluster.
 func (m *migration) ask(spec *command.Spec, args [][]byte) []byte {
 	call := command.NewCall(spec, args, 2)
 	m.server.options.Backend.Submit([]*command.Call{call})
 	return call.Wait()
 }
 
-// stored returns the name under which a key is stored here.
+// storedKey returns the name under which key is stored in this cluster.
 func (m *migration) stored(key string) []byte { return m.layout.Stored(nil, m.from, []byte(key)) }
 
-// errNotHere: the key is not there, or not any more.
+// errKeyNotFound means that the key does not exist in the source database.
 var errNotHere = errors.New("no such key")
 
 func (m *migration) run(r *command.Reply) {
@@ -144,7 +144,7 @@ func (m *migration) run(r *command.Reply) {
 	r.OK()
 }
 
-// ioError ends the work with a server, as Redis words it.
+// ioError is a network error that aborts the migration. Its text matches Redis.
 type ioError string
 
 func (e ioError) Error() string { return "IOERR error or timeout " + string(e) }
@@ -165,14 +165,14 @@ func (m *migration) connect() (*respclient.Conn, error) {
 	}
 	for _, words := range greetings {
 		if err := m.tell(target, words...); err != nil {
-			_ = target.Close() // the first error says more
+			_ = target.Close() // the first error is more useful
 			return nil, err
 		}
 	}
 	return target, nil
 }
 
-// tell sends a command to the other server.
+// executeRemote executes a command on the target server.
 func (m *migration) tell(target *respclient.Conn, words ...string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), m.patience)
 	defer cancel()
@@ -199,7 +199,7 @@ func (m *migration) versionOf(key string) (uint64, error) {
 	return results[0].Version, nil
 }
 
-// move copies a key until it has not changed meanwhile, and deletes it if it should go.
+// move copies a key, retrying if it changes meanwhile, and deletes it unless COPY was given.
 func (m *migration) move(target *respclient.Conn, key string) error {
 	for try := range migrateTries {
 		version, err := m.versionOf(key)
@@ -208,7 +208,7 @@ func (m *migration) move(target *respclient.Conn, key string) error {
 		}
 		switch {
 		case errors.Is(err, errNotHere) && try > 0:
-			// Somebody has deleted it since it was copied: so it is there neither.
+			// The key was deleted after it was copied, so delete it from the target too.
 			return m.tell(target, "DEL", key)
 		case errors.Is(err, errNotHere):
 			return nil

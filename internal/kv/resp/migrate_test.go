@@ -28,7 +28,7 @@ func TestKeysMigrateToRedis(t *testing.T) {
 
 	theirs.do("SET t there", "+OK\r\n")
 	ours.do(to+"t 0 1000", "-ERR Target instance replied with error: BUSYKEY Target key name already exists.\r\n")
-	ours.do("SET t newest\r\n"+to+"t 0 1000 REPLACE\r\nGET t", "+OK\r\n+OK\r\n$-1\r\n") // in their order
+	ours.do("SET t newest\r\n"+to+"t 0 1000 REPLACE\r\nGET t", "+OK\r\n+OK\r\n$-1\r\n") // executed in pipeline order
 	theirs.do("GET t", "$6\r\nnewest\r\n")
 
 	ours.do(to+"z 0 1000 AUTH secret", "-ERR Target instance replied with error: ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?\r\n")

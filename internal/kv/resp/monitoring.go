@@ -16,23 +16,23 @@ import (
 )
 
 const (
-	// monitorArgBytes is how much of an argument MONITOR shows, and monitorLineBytes of a command.
+	// monitorArgBytes and monitorLineBytes limit how much MONITOR shows of an argument and of a command.
 	monitorArgBytes  = 4 << 10
 	monitorLineBytes = 64 << 10
 )
 
-// monitors are the clients that have sent MONITOR. They see what other clients of this node have executed, those of a
-// transaction with EXEC.
+// monitors is the set of clients that have sent MONITOR. They see the commands of this node's other clients. Queued
+// commands appear at EXEC.
 type monitors struct {
-	number atomic.Int32 // a cheap look: as long as there are none, nobody does anything for them
+	number atomic.Int32 // lets commands skip the lock when there are no monitors
 
 	mu      sync.RWMutex
 	clients map[*conn]*monitored // guarded by mu
 }
 
-// monitored is a client that has sent MONITOR.
+// monitorState is the state of a client that has sent MONITOR.
 type monitored struct {
-	// knows: it was told that nothing is shown of what scripts call.
+	// sentScriptNotice is set once the client was notified that commands called by scripts are not shown.
 	knows atomic.Bool
 }
 
@@ -58,7 +58,7 @@ func (m *monitors) remove(c *conn) {
 	c.monitors.Store(false)
 }
 
-// tell shows a line about one client to all others.
+// broadcast sends a line to all monitors except source.
 func (m *monitors) tell(of *conn, line []byte, ofScript bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -90,12 +90,12 @@ func monitor(c *conn, _ [][]byte, r *command.Reply) {
 	r.OK()
 }
 
-// maySee tells whether a client that has sent MONITOR may still see what it shows.
+// mayMonitor reports whether user has the permissions that MONITOR requires.
 func maySee(user *access.User) bool {
 	return user.Check(monitorSpec, [][]byte{[]byte(monitorSpec.Name)}) == nil && user.MayReadAll(monitorSpec)
 }
 
-// show tells the monitors of a command that the client is about to execute, and with EXEC first of what was queued.
+// feedMonitors reports a command that is about to execute. For EXEC it first reports the queued commands.
 func (c *conn) show(spec *command.Spec, args [][]byte) {
 	database := int(c.database.Load())
 	if spec == execSpec && c.multi != nil && !c.multi.refused {
@@ -105,7 +105,7 @@ func (c *conn) show(spec *command.Spec, args [][]byte) {
 	c.showOne(databaseAfter(database, spec, args), spec, args)
 }
 
-// databaseAfter returns in which database a client is after a command.
+// databaseAfter returns the database that is selected after a command.
 func databaseAfter(database int, spec *command.Spec, args [][]byte) int {
 	if spec == selectSpec {
 		if n, ok := command.DatabaseArg(args[1], "", new(command.Reply)); ok {
@@ -115,7 +115,7 @@ func databaseAfter(database int, spec *command.Spec, args [][]byte) int {
 	return database
 }
 
-// showQueued returns in which database the client will be.
+// feedMonitorsQueued reports the queued commands and returns the database that is selected after them.
 func (c *conn) showQueued(database int) int {
 	var keyed [][][]byte
 	c.multi.keyed.Each(func(spec *command.Spec, args [][]byte) bool {
@@ -134,7 +134,7 @@ func (c *conn) showQueued(database int) int {
 	return database
 }
 
-// showOne leaves out what administrators do, as Redis.
+// feedMonitorsCommand reports one command. Like Redis, it omits admin commands.
 func (c *conn) showOne(database int, spec *command.Spec, args [][]byte) {
 	if spec.Flags&command.Admin != 0 {
 		return
@@ -151,7 +151,7 @@ func (c *conn) showOne(database int, spec *command.Spec, args [][]byte) {
 	c.server.monitors.tell(c, append(line, "\r\n"...), scripts.Runs(spec))
 }
 
-// appendQuoted adds an argument as Redis and redis-cli write it.
+// appendQuoted appends arg, quoted as by Redis and redis-cli.
 func appendQuoted(line, arg []byte) []byte {
 	const hex = "0123456789abcdef"
 	more := len(arg) - monitorArgBytes

@@ -10,7 +10,7 @@ import (
 
 var monitorLine = regexp.MustCompile(`^\+\d{10}\.\d{6} \[(\d+) 127\.0\.0\.1:\d+\] (.*)\r\n$`)
 
-// TestMonitorShowsWhatRedisShows: the same commands, in the same order and words.
+// MONITOR shows the same commands as Redis, in the same order and format.
 func TestMonitorShowsWhatRedisShows(t *testing.T) {
 	_, address := start(t, newFake(), Options{})
 	var shown [2][]string
@@ -28,7 +28,7 @@ func TestMonitorShowsWhatRedisShows(t *testing.T) {
 			line, err := admin.in.ReadString('\n')
 			require.NoError(t, err)
 			if i == 0 && strings.Contains(line, " [0 lua] ") {
-				continue // it says that nothing is shown of what scripts call
+				continue // the notice that commands called by scripts are not shown
 			}
 			parts := monitorLine.FindStringSubmatch(line)
 			require.NotNil(t, parts, line)

@@ -8,8 +8,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// namingCommands tell names of keys that the client has not named. To one who may not read all
-// keys they tell the others only: see tellNames.
+// keyListingCommands return key names that the client did not specify. Their replies are filtered for restricted users;
+// see listReadableKeys.
 var namingCommands = []*command.Spec{
 	keysSpec, scanSpec, randomKeySpec, catalog.Commands.Lookup([]byte("cluster")).Subcommand([]byte("getkeysinslot")),
 }
@@ -20,15 +20,15 @@ var (
 	randomKeySpec = catalog.Commands.Lookup([]byte("randomkey"))
 )
 
-// RANDOMKEY asks for so many keys at once, and so often, until there is one that the client may
-// read. Where he may read few of very many, it finds none.
+// RANDOMKEY samples randomKeysAtOnce keys per round, for up to randomKeyRounds rounds, until it finds one that the user
+// may read. It may find none if only a small fraction of the keys is readable.
 const (
 	randomKeysAtOnce = 10
 	randomKeyRounds  = 10
 )
 
-// tellNames has the backend execute one of the namingCommands, and answers with those names that
-// the client may read. It does so beside the loop, since there may be many.
+// listReadableKeys executes one of the keyListingCommands and replies with only the keys that the user may read. It
+// runs off the event loop, because there may be many keys.
 func tellNames(c *conn, args [][]byte, r *command.Reply) {
 	spec := c.calls[c.group.size-1].Spec
 	calls, rounds := make([]command.Call, 1), 1
@@ -54,7 +54,7 @@ func tellNames(c *conn, args [][]byte, r *command.Reply) {
 	})
 }
 
-// ask has the backend execute the same command as often as there are calls, and waits for all.
+// submitAndWait executes the same command once per call and waits for all of them.
 func (c *conn) ask(spec *command.Spec, args [][]byte, proto uint8, calls []command.Call) {
 	database, layout := int(c.database.Load()), c.server.options.Backend.Layout()
 	if layout.IsWhole(database) && !c.port.cluster && spec.Flags&command.WholeDatabase != 0 {
@@ -73,8 +73,8 @@ func (c *conn) ask(spec *command.Spec, args [][]byte, proto uint8, calls []comma
 	}
 }
 
-// readable adds the reply of one of the namingCommands with the names that the user may read. It
-// returns false, and adds nothing, if RANDOMKEY has found another one.
+// appendFilteredReply appends the reply to one of the keyListingCommands, without the keys that the user may not read.
+// It returns false and appends nothing if RANDOMKEY found no readable key.
 func readable(spec *command.Spec, reply []byte, user *access.User, r *command.Reply) bool {
 	if reply[0] == '-' {
 		r.Buf = append(r.Buf, reply...)
@@ -102,7 +102,7 @@ func readable(spec *command.Spec, reply []byte, user *access.User, r *command.Re
 	return true
 }
 
-// readableOf adds an array of names without those that the user may not read.
+// appendReadableKeys appends an array of keys, omitting those that the user may not read.
 func readableOf(array []byte, user *access.User, r *command.Reply) {
 	names, _ := command.Elements(array)
 	kept := names[:0]
@@ -117,7 +117,7 @@ func readableOf(array []byte, user *access.User, r *command.Reply) {
 	}
 }
 
-// nameIn returns the string that a reply is, or nil.
+// bulkValue returns the contents of a bulk string reply, or nil.
 func nameIn(reply []byte) []byte {
 	_, rest, ok := bytes.Cut(reply, []byte("\r\n"))
 	if !ok || len(rest) < 2 {

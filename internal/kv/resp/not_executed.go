@@ -6,18 +6,20 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// Libraries made for one Redis do not know CLUSTERDOWN. To redis-py, for example, it is a mistake of the program, and the
-// workers of job queues end. What they all know is LOADING: the server is there, and does not serve yet. redis-py takes it
-// for a lost connection, go-redis sends the command again, as after CLUSTERDOWN, and others show either to the program.
+// Client libraries for standalone Redis do not handle CLUSTERDOWN. redis-py, for example, treats it as an application
+// error, which makes job queue workers exit. They all know LOADING, which means that the server is up but not yet
+// serving: redis-py treats it as a lost connection, go-redis retries the command as it does for CLUSTERDOWN, and others
+// pass either error to the application.
 //
-// Some then send everything again that they had sent at once. So only who has sent a single command, or transaction, is told so.
+// Some libraries then resend the whole pipeline, so LOADING is used only if the client sent a single command or
+// transaction.
 
 var (
 	clusterDown = []byte("-" + command.ClusterDown + " ")
 	notNow      = []byte("-" + command.NotLoaded + " ")
 )
 
-// plainly returns a reply as libraries made for one Redis understand it.
+// standaloneReply prefixes a CLUSTERDOWN error with LOADING if it is safe for the client to retry.
 func (c *conn) plainly(reply []byte) []byte {
 	if !bytes.HasPrefix(reply, clusterDown) || c.port.cluster || c.asked > 1 || c.group.next != nil || !c.parser.isEmpty() {
 		return reply

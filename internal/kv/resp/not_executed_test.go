@@ -6,7 +6,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// TestLibrariesOfOneRedisKnowThatTheyCanTryAgain, where they repeat nothing that was executed.
+// Standalone client libraries retry on LOADING, so it is used only if a retry cannot repeat an executed command.
 func TestLibrariesOfOneRedisKnowThatTheyCanTryAgain(t *testing.T) {
 	l := later{newFake(), func(c *command.Call) {
 		if c.Spec.FullName != "get" {

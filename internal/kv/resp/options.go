@@ -10,42 +10,40 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/budget"
 )
 
-// Options make a Server. Zero values mean the defaults.
+// Options configures a Server. Zero values select the defaults.
 type Options struct {
 	Backend Backend // required
-	// Access says who may do what; nil: everybody everything.
+	// Access provides users and permissions. If nil, every client has all permissions.
 	Access access.Keeper
-	// Audit keeps account of logins and refusals; nil: one of the server's own.
+	// Audit records logins and denials. If nil, the server creates its own.
 	Audit *access.Audit
 	// Cluster is required for ServeCluster.
 	Cluster Cluster
-	// Messages reaches the clients of other nodes; nil: there are none.
+	// PubSub reaches the subscribers on other nodes. It is nil if there are no other nodes.
 	Messages Messages
 	Logger   *slog.Logger
-	// Version is the program's own, shown by INFO.
+	// Version is the ringkv version that INFO shows.
 	Version string
-	// MaxConnections is how many clients may be connected; default 10,000.
+	// MaxConnections is the maximum number of clients; default 10,000.
 	MaxConnections int
-	// MaxBulkBytes is the longest argument; default 64 MiB.
+	// MaxBulkBytes is the maximum size of an argument; default 64 MiB.
 	MaxBulkBytes int
-	// MaxRequestBytes is the longest command; default four times MaxBulkBytes.
+	// MaxRequestBytes is the maximum size of a command; default four times MaxBulkBytes.
 	MaxRequestBytes int
-	// MaxOutputBytes is how much the replies to commands that are executed at
-	// the same time may take before the client is cut off; default no limit, as in Redis.
+	// MaxOutputBytes limits the total size of the replies to one group of commands. A client that exceeds it is
+	// disconnected. The default is no limit, as in Redis.
 	MaxOutputBytes int
-	// Budget bounds the memory of all requests, replies and messages; nil: one without a limit.
+	// Budget bounds the memory of all requests, replies and messages. If nil, there is no limit.
 	Budget *budget.Budget
-	// Room returns by how many bytes the data of the fullest node may grow; nil: there is no limit.
+	// DataHeadroom returns how many more bytes of data the fullest node can hold. If nil, there is no limit.
 	Room func() int64
 	// StallTimeout is how long a client may hold memory without reading or sending while others wait for it; default 10 s.
 	StallTimeout time.Duration
-	// IdleTimeout is how long a client may be silent that has no subscriptions; 0: for ever.
+	// IdleTimeout is how long a client without subscriptions may be idle; 0 means no limit.
 	IdleTimeout time.Duration
-	// WriteTimeout is how long a client may take none of its replies before it is
-	// cut off; default one minute.
+	// WriteTimeout is how long a client may leave its replies unread before it is disconnected; default one minute.
 	WriteTimeout time.Duration
-	// WriteFile writes all keys of the cluster, as they are at one moment, as a file of Redis; nil:
-	// there is no such file.
+	// WriteRDB writes a consistent snapshot of the cluster as an RDB file. If nil, SYNC is rejected.
 	WriteFile func(ctx context.Context, w io.Writer) error
 	// EnableDebug allows the DEBUG command.
 	EnableDebug bool

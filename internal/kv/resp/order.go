@@ -21,18 +21,19 @@ const maxLoggedReads = 16
 // ordering is the part of a group that keeps its commands in order.
 type ordering struct {
 	writes      bool // the group's calls go through the log
-	barrier     bool // it has a command that may concern any key, and therefore no other
-	loggedReads int  // since its latest write
-	// published: it has a PUBLISH. publishesToSelf: its client is subscribed, and runs a script that may publish.
+	barrier     bool // the group's only command may touch any key
+	loggedReads int  // logged reads since the last write
+	// published is set if the group contains a PUBLISH. publishesToSelf is set if the client is subscribed and runs a
+	// script that may publish.
 	published, publishesToSelf bool
-	values                     int // calls that go through the log and may return stored values; see hasEnoughValues
-	// newest has the highest revision that a collected read has seen in each partition.
+	values                     int // logged calls that may return stored values; see isReplyBudgetFull
+	// newest holds, per partition, the highest revision that a collected read has seen.
 	newest []command.Position
-	// repeated is the call from which reads were last executed again. It began after all earlier ones had ended.
+	// repeated is the first call of the last batch of repeated reads. It started after all earlier calls had completed.
 	repeated *command.Call
 }
 
-// asLoggedRead turns a read that follows writes into a command for the log, where that is possible.
+// asLoggedRead converts a read that follows writes into a command that goes through the log, if possible.
 func (c *conn) asLoggedRead(spec *command.Spec, args [][]byte) (*command.Spec, [][]byte) {
 	o := &c.group.ordering
 	if spec.IsWrite() {
@@ -46,7 +47,7 @@ func (c *conn) asLoggedRead(spec *command.Spec, args [][]byte) (*command.Spec, [
 	return command.LoggedRead(spec, args, c.server.options.Backend.Format())
 }
 
-// conflicts reports whether a command must wait for the group so far to complete.
+// conflicts reports whether a command must wait for the current group to complete.
 func (c *conn) conflicts(spec *command.Spec, args [][]byte) bool {
 	g := &c.group
 	return len(g.remote) > 0 && (g.barrier || g.writes != spec.IsWrite() || c.isBarrier(spec, args) || c.hasEnoughValues())
@@ -87,7 +88,7 @@ func (o *ordering) isOutOfOrder(call *command.Call) bool {
 	return false
 }
 
-// repeatReads executes a read and the reads after it again, once all of them have ended.
+// repeatReads executes a read and all later reads again, once they have all completed.
 func (c *conn) repeatReads(from *command.Call) need {
 	g := &c.group
 	if c.open.Load() == 0 {

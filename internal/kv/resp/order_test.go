@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// submissions records the names of the commands in each Submit.
+// recordingBackend records the names of the commands in each Submit.
 type submissions struct {
 	*fake
 	mu     sync.Mutex
@@ -48,7 +48,7 @@ func TestReadsAndWritesOfAPipelineNeverRunConcurrently(t *testing.T) {
 	}
 }
 
-// backwards executes the reads of each Submit last to first, and increments the key n after each.
+// reversingBackend executes the reads of each Submit in reverse order, and increments the key n after each.
 type backwards struct{ *fake }
 
 func (b backwards) Submit(calls []*command.Call) {

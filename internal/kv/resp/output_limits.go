@@ -7,22 +7,22 @@ import (
 	"time"
 )
 
-// outputLimit is how much a client may be owed: never more than most bytes, and more than many for no
-// longer than the time. 0 is no limit.
+// outputLimit limits a client's pending output. It may never exceed hard bytes, and may exceed soft bytes for at most
+// softDuration. A size of 0 means no limit.
 type outputLimit struct {
 	most, many int64
 	time       time.Duration
 }
 
-// defaultPushLimit is that of Redis for the clients of channels.
+// defaultPushLimit is the Redis default for pub/sub clients.
 var defaultPushLimit = outputLimit{most: 32 << 20, many: 8 << 20, time: time.Minute}
 
 func (l outputLimit) String() string {
 	return fmt.Sprintf("%d %d %d", l.most, l.many, int64(l.time.Seconds()))
 }
 
-// exceeded tells whether a client is owed too much now that there is one more message. manyAt is
-// since when it was many.
+// exceeded reports whether the pending output, which includes a new message, violates the limit. It records in
+// softSince when the soft limit was crossed.
 func (l *outputLimit) exceeded(owed, message int64, manyAt *time.Time) bool {
 	if l.most > 0 && owed > l.most {
 		return true
@@ -38,17 +38,17 @@ func (l *outputLimit) exceeded(owed, message int64, manyAt *time.Time) bool {
 
 // outputLimits is the setting client-output-buffer-limit.
 type outputLimits struct {
-	replies outputLimit // to commands that are executed at the same time; only most counts
-	pushes  outputLimit // messages that are no replies
-	replica outputLimit // there are none: it is kept for programs that read what they set
+	replies outputLimit // replies of one group; only the hard limit applies
+	pushes  outputLimit // push messages
+	replica outputLimit // unused; stored for applications that read the setting back
 }
 
 func (l *outputLimits) String() string {
 	return fmt.Sprintf("normal %s slave %s pubsub %s", l.replies, l.replica, l.pushes)
 }
 
-// changeOutputLimits returns what changes the limits, or why that cannot be. Classes that are not named stay as
-// they are.
+// changeOutputLimits parses value and returns a function that applies it, or an error message. Classes that value omits
+// are unchanged.
 func (s *Server) changeOutputLimits(value string) (do func(), problem string) {
 	words := strings.Fields(value)
 	if len(words) == 0 || len(words)%4 != 0 {
@@ -72,7 +72,7 @@ func (s *Server) changeOutputLimits(value string) (do func(), problem string) {
 	return func() { s.outputLimits.Store(&limits) }, ""
 }
 
-// parseBytes reads a size as Redis's settings have it, such as 32mb.
+// parseBytes parses a size in Redis configuration syntax, such as 32mb.
 func parseBytes(text string) (int64, bool) {
 	text = strings.ToLower(text)
 	unit := int64(1)

@@ -9,15 +9,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// ownGoroutine runs one connection on a goroutine of its own: one with TLS, or any where the
-// system has no loops.
+// goroutineDriver runs one connection on a dedicated goroutine. It is used for TLS, and on platforms without event
+// loops.
 type ownGoroutine struct {
 	server *Server
 	socket net.Conn
-	news   chan struct{} // holds a token when something has ended
+	news   chan struct{} // signaled by resume
 }
 
-// newOwnGoroutine gives a connection a goroutine of its own, which run is.
+// newGoroutineDriver attaches a new driver to c. The caller must start run.
 func newOwnGoroutine(c *conn, socket net.Conn) *ownGoroutine {
 	a := &ownGoroutine{server: c.server, socket: socket, news: make(chan struct{}, 1)}
 	c.driver, c.wire = a, socketWire{socket}
@@ -38,7 +38,7 @@ func (a *ownGoroutine) resume(*conn) {
 // stir implements driver.
 func (a *ownGoroutine) stir(c *conn) {
 	a.resume(c)
-	_ = a.socket.SetReadDeadline(time.Unix(1, 0)) // if it fails the socket is closed
+	_ = a.socket.SetReadDeadline(time.Unix(1, 0)) // fails only if the socket is closed
 }
 
 // run serves the connection until it ends.
@@ -60,7 +60,7 @@ func (a *ownGoroutine) run(c *conn) {
 				}
 			}
 			next = c.proceed()
-		default: // needInput: the socket has always room, or it waits for it
+		default: // needInput; writes block, so needWritable never occurs
 			c.waiting.Store(true)
 			n, err := a.socket.Read(c.parser.room())
 			c.waiting.Store(false)
@@ -68,7 +68,7 @@ func (a *ownGoroutine) run(c *conn) {
 			case n > 0 || err == nil:
 				next = c.heard(n)
 			case errors.Is(err, os.ErrDeadlineExceeded) && a.socket.SetReadDeadline(time.Time{}) == nil:
-				next = c.proceed() // it was stirred
+				next = c.proceed() // woken by interrupt
 			default:
 				return
 			}
@@ -76,8 +76,8 @@ func (a *ownGoroutine) run(c *conn) {
 	}
 }
 
-// awaitNews waits for what the client's command waits for, be it for days. Another goroutine sleeps
-// until the client leaves: thousands of looks would cost more than thousands of goroutines.
+// waitForResume waits for a blocking command, possibly for days. A second goroutine waits for the client to disconnect,
+// because thousands of idle goroutines are cheaper than polling thousands of sockets.
 func (a *ownGoroutine) awaitNews(c *conn) {
 	ended := make(chan struct{})
 	go func() {
@@ -87,7 +87,7 @@ func (a *ownGoroutine) awaitNews(c *conn) {
 		}
 	}()
 	<-a.news
-	_ = a.socket.SetReadDeadline(time.Unix(1, 0)) // if it fails the socket is closed
+	_ = a.socket.SetReadDeadline(time.Unix(1, 0)) // fails only if the socket is closed
 	<-ended
 	_ = a.socket.SetReadDeadline(time.Time{})
 	if a.server.draining.Load() {
@@ -95,7 +95,7 @@ func (a *ownGoroutine) awaitNews(c *conn) {
 	}
 }
 
-// socketWire is a socket whose writes wait.
+// blockingSocket is a clientSocket whose writes block.
 type socketWire struct{ net.Conn }
 
 // CloseWrite implements wire.

@@ -8,9 +8,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/operations"
 )
 
-// idle are settings of Redis that have nothing to decide here, with its defaults: how it keeps what has other forms here,
-// when it forks and frees memory, and after which time a script makes it answer BUSY. Programs may set them on this node,
-// and read what they set.
+// noopSettings lists Redis settings that have no effect in ringkv, with their Redis defaults. They control encodings
+// that differ here, forking, freeing memory, and the BUSY timeout for scripts. Applications can set them on this node
+// and read them back.
 var idle = []Setting{
 	{"active-expire-effort", "1"},
 	{"activedefrag", "no"},
@@ -38,7 +38,7 @@ var idle = []Setting{
 	{"tcp-keepalive", "300"},
 }
 
-// olderName returns how a setting was called before Redis 7.0.
+// legacyName returns a setting's name before Redis 7.0.
 func olderName(name string) (older string, ok bool) {
 	switch {
 	case name == "busy-reply-threshold":
@@ -50,7 +50,7 @@ func olderName(name string) (older string, ok bool) {
 	return older, older != name
 }
 
-// newerName returns how a setting is called now.
+// canonicalName returns a setting's current name.
 func newerName(name string) string {
 	if name == "lua-time-limit" {
 		return "busy-reply-threshold"
@@ -58,7 +58,7 @@ func newerName(name string) string {
 	return strings.Replace(name, "ziplist", "listpack", 1)
 }
 
-// packingSettings returns how collections are packed, and the idle settings, under all names.
+// packingSettings returns the collection encoding settings and the no-op settings, under both current and legacy names.
 func (s *Server) packingSettings() (all []Setting) {
 	add := func(o Setting) {
 		all = append(all, o)
@@ -82,8 +82,8 @@ func (s *Server) packingSettings() (all []Setting) {
 	return all
 }
 
-// changePacking returns what remembers an idle setting on this node, or how partitions have one of operations.Packing; known is
-// false for any other name.
+// changePacking is prepareChange for no-op settings, which are stored on this node, and for operations.Packing, which
+// is stored in all partitions. known is false for any other name.
 func (s *Server) changePacking(name, value string) (do func(), shared *Setting, problem string, known bool) {
 	name = newerName(name)
 	if i := slices.IndexFunc(idle, func(o Setting) bool { return o.Name == name }); i >= 0 {

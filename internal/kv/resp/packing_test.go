@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// TestEncodingsFollowTheSettings: those by which Redis would pack what a collection has now.
+// OBJECT ENCODING reports the encoding that Redis would choose for a collection's current contents and the current
+// settings.
 func TestEncodingsFollowTheSettings(t *testing.T) {
 	_, address := start(t, newFake(), Options{})
 	c := dial(t, address)

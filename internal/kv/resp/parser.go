@@ -12,38 +12,38 @@ const (
 	maxLine = 64 << 10
 
 	minReadBuffer = 4 << 10
-	// A buffer that a big request made larger than this is given back.
+	// A buffer that has grown beyond this size is freed after the request.
 	keepReadBuffer = 64 << 10
 )
 
-// protocolError is a reason to answer and hang up, as Redis words it.
+// protocolError is an error that is sent to the client before the connection is closed. Its text matches Redis.
 type protocolError string
 
 // Error implements error.
 func (e protocolError) Error() string { return "Protocol error: " + string(e) }
 
-// tooLong is the reason if a request is one, but longer than it may be.
+// tooLongError is the protocolError for a well-formed request that exceeds a size limit.
 type tooLong struct{ protocolError }
 
-// parser cuts a stream of bytes into commands. Arguments stay where they are in
-// the buffer, which is neither moved nor changed before the next call of room.
+// parser splits a byte stream into commands. Arguments point into the buffer, which is not moved or modified until the
+// next call to readBuffer.
 type parser struct {
-	buf  []byte // what was read; buf[next:] is still to be parsed
+	buf  []byte // input; buf[next:] is not yet parsed
 	next int
-	// start is where the command begins that is being parsed.
+	// start is the offset of the command being parsed.
 	start int
 
-	// The command that is being parsed, when it is an array.
-	left  int    // arguments still missing; 0: between commands
-	bulk  int    // length of the argument that is being read; -1: not known yet
+	// State of the command being parsed, if it is an array.
+	left  int    // 0 between commands
+	bulk  int    // length of the current argument; -1 if not yet known
 	spans []span // the arguments so far, relative to start
 
 	maxBulk, maxRequest int
-	// stranger: who sends it has yet to log in, for which little is enough.
+	// unauthenticated enables the lower limits for clients that have not logged in.
 	stranger bool
 }
 
-// The most that a stranger may send, as in Redis.
+// Request limits for unauthenticated clients, as in Redis.
 const (
 	strangerArgs = 10
 	strangerBulk = 16 << 10
@@ -55,9 +55,8 @@ func newParser(maxBulk, maxRequest int) parser {
 	return parser{bulk: -1, maxBulk: maxBulk, maxRequest: maxRequest}
 }
 
-// room returns where to read more bytes into. All arguments that command returned
-// become invalid. The buffer grows with what has arrived, never with what has been
-// announced.
+// readBuffer returns the space to read more input into. It invalidates all arguments returned by command. The buffer
+// grows with the data received, never with an announced length.
 func (p *parser) room() []byte {
 	p.shrink()
 	if size := p.nextSize(); size > cap(p.buf) {
@@ -68,14 +67,14 @@ func (p *parser) room() []byte {
 	return p.buf[len(p.buf):cap(p.buf)]
 }
 
-// moveTo moves what has not been parsed to the beginning of a buffer.
+// moveTo moves the unparsed input to the start of buf.
 func (p *parser) moveTo(buf []byte) {
 	p.buf = append(buf, p.buf[p.start:]...)
 	p.next -= p.start
 	p.start = 0
 }
 
-// shrink gives back the memory of a big request that is over. All arguments that command returned become invalid.
+// shrink frees the memory of a completed large request. It invalidates all arguments returned by command.
 func (p *parser) shrink() {
 	if p.left == 0 && cap(p.spans) > keepArgs {
 		p.spans = nil
@@ -88,7 +87,7 @@ func (p *parser) shrink() {
 // nextSize returns the size of the buffer for the next read.
 func (p *parser) nextSize() int {
 	rest := len(p.buf) - p.start
-	filled := len(p.buf) == cap(p.buf) // the client sends more than there is room for
+	filled := len(p.buf) == cap(p.buf) // the last read filled the buffer
 	if (!filled || cap(p.buf) >= keepReadBuffer) && cap(p.buf)-rest >= minReadBuffer/4 {
 		return cap(p.buf)
 	}
@@ -99,7 +98,7 @@ func (p *parser) nextSize() int {
 	return size
 }
 
-// announced returns how long the command is that is being parsed, as far as that is known.
+// announced returns the length of the current command, as far as it is known.
 func (p *parser) announced() int {
 	if p.left > 0 && p.bulk >= 0 {
 		return max(p.next+p.bulk+2, len(p.buf)) - p.start
@@ -107,8 +106,8 @@ func (p *parser) announced() int {
 	return len(p.buf) - p.start
 }
 
-// expected returns the known length of the command that is being parsed, and the size of the buffer that it is going to
-// need. The argument that is announced counts only when its beginning has filled an ordinary buffer.
+// expected returns the known length of the current command and the buffer size that it will need. An announced argument
+// counts only once its data has filled a normal-sized buffer.
 func (p *parser) expected() (bytes, buffer int) {
 	if buffer = p.nextSize(); buffer <= keepReadBuffer {
 		return 0, buffer
@@ -117,22 +116,21 @@ func (p *parser) expected() (bytes, buffer int) {
 	return bytes, max(buffer, bytes+minReadBuffer)
 }
 
-// filled says how many bytes were read into the room.
+// advance records that n bytes were read into the slice returned by readBuffer.
 func (p *parser) filled(n int) { p.buf = p.buf[:len(p.buf)+n] }
 
-// isEmpty tells whether everything has been parsed.
+// isEmpty reports whether all input has been parsed.
 func (p *parser) isEmpty() bool { return p.left == 0 && p.next == len(p.buf) }
 
-// forget drops what has not been parsed, and returns how many bytes that were.
+// discard drops the unparsed input and returns its length.
 func (p *parser) forget() int {
 	n := len(p.buf) - p.start
 	p.start, p.next, p.left = len(p.buf), len(p.buf), 0
 	return n
 }
 
-// command appends the arguments of the next command to args. It returns false when
-// the buffer holds no whole command any more. An error is a protocolError, after
-// which the parser is of no use.
+// command appends the arguments of the next command to args. It returns false if the buffer holds no complete command.
+// Any error is a protocol error, after which the parser must not be used.
 func (p *parser) command(args [][]byte) ([][]byte, bool, error) {
 	for p.left > 0 || p.next < len(p.buf) {
 		if p.left == 0 {
@@ -165,7 +163,7 @@ func (p *parser) command(args [][]byte) ([][]byte, bool, error) {
 	return args, false, nil
 }
 
-// line returns the next line that ends with CR and any byte, as Redis has it.
+// line returns the next line. As in Redis, a line ends with CR followed by any byte.
 func (p *parser) line(what string) (line []byte, ok bool, err error) {
 	rest := p.buf[p.next:]
 	end := bytes.IndexByte(rest, '\r')
@@ -198,7 +196,7 @@ func (p *parser) arrayHeader() (ok bool, err error) {
 	return true, nil
 }
 
-// arguments reads on until the command is whole.
+// arguments parses arguments until the command is complete.
 func (p *parser) arguments() (ok bool, err error) {
 	for p.left > 0 {
 		if p.bulk < 0 {
@@ -233,7 +231,7 @@ func (p *parser) arguments() (ok bool, err error) {
 	return true, nil
 }
 
-// printable is what can be put into an error reply.
+// printable returns c in a form that is safe in an error reply.
 func printable(c byte) string {
 	if c == '\r' || c == '\n' {
 		c = ' '
@@ -241,12 +239,12 @@ func printable(c byte) string {
 	return string([]byte{c})
 }
 
-// parseLength reads a number as Redis's string2ll does.
+// parseLength parses a number like string2ll in Redis.
 func parseLength(b []byte) (int, bool) {
 	if len(b) == 0 || len(b) > 20 || b[0] == '+' || len(b) > 1 && (b[0] == '0' || b[0] == '-' && b[1] == '0') {
 		return 0, false
 	}
-	if len(b) <= 9 && b[0] != '-' { // the usual case, without strconv's errors
+	if len(b) <= 9 && b[0] != '-' { // fast path that avoids strconv
 		n := 0
 		for _, c := range b {
 			if c < '0' || c > '9' {

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// parseAll gives the parser the input in pieces of random sizes and returns the
-// commands, printed, and the error.
+// parseAll feeds input to a parser in chunks whose sizes piece returns. It returns the formatted commands and the first
+// error.
 func parseAll(input []byte, piece func() int, maxBulk int) (commands []string, err error) {
 	p := newParser(maxBulk, 100*maxBulk)
 	for {
@@ -75,7 +75,7 @@ func TestProtocolErrorsAreWordedAsInRedis(t *testing.T) {
 	}
 }
 
-// TestOnlyARequestThatIsTooLongIsReadToItsEnd: many clients look at the answer when they have sent all of it.
+// Many clients read the reply only after they have sent the whole request.
 func TestOnlyARequestThatIsTooLongIsReadToItsEnd(t *testing.T) {
 	for input, want := range map[string]int{
 		"*2\r\n$3\r\nGET\r\n$1025\r\n": lingerBytes,

@@ -9,20 +9,20 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// pause holds back commands for CLIENT PAUSE: those that clients of this node send
-// to the backend. What the server answers itself goes on, CLIENT UNPAUSE among it.
+// pause implements CLIENT PAUSE. It delays the commands that this node's clients send to the backend. Commands that the
+// server handles itself, including CLIENT UNPAUSE, still run.
 type pause struct {
-	active atomic.Bool // whether there may be one; for a cheap look
+	active atomic.Bool // a pause may be in effect; checked without the lock
 
 	mu sync.Mutex
-	// writes and reads are until when they are held; guarded by mu
+	// writes and reads are the times until which each is paused; guarded by mu
 	writes, reads time.Time
-	change        chan struct{} // closed when the pause changes; nil outside of one; guarded by mu
+	change        chan struct{} // closed when the pause changes; nil if not paused; guarded by mu
 
-	held atomic.Int64 // clients that wait
+	held atomic.Int64 // number of paused clients
 }
 
-// set begins a pause, or changes the one that there is: as in Redis it gets neither shorter nor milder.
+// set starts or extends a pause. As in Redis, it never shortens or weakens an existing one.
 func (p *pause) set(until time.Time, reads bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -44,7 +44,8 @@ var (
 	loadStandardScript = catalog.Commands.Lookup([]byte("ringkv.script")) // SCRIPT LOAD from batch format 5 on
 )
 
-// isPausedAsWrite tells whether CLIENT PAUSE WRITE holds a command back: what may change keys, and PFCOUNT, which may in Redis.
+// isPausedAsWrite reports whether CLIENT PAUSE WRITE delays a command. That covers commands that may modify keys, and
+// PFCOUNT, which may do so in Redis.
 func isPausedAsWrite(spec *command.Spec) bool {
 	return spec.IsWrite() && spec != loadScript && spec != loadStandardScript || spec == pfCountSpec
 }
@@ -60,7 +61,7 @@ func (p *pause) end() {
 	p.active.Store(false)
 }
 
-// wait returns when commands of the kind may be executed, or when stop is closed.
+// wait blocks until commands of the given kind may execute, or until stop is closed.
 func (p *pause) wait(writes bool, stop <-chan struct{}) {
 	for {
 		p.mu.Lock()

@@ -8,21 +8,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// multiplexing is how the system tells of what clients have sent.
+// multiplexing is the multiplexing_api that INFO reports.
 const multiplexing = "epoll"
 
-// residentMemory returns the bytes of memory that the process has; 0 if that is unknown. See
-// proc(5), statm.
+// residentMemory returns the process's resident set size in bytes, or 0 if unknown. See statm in proc(5).
 func residentMemory() uint64 {
 	b, err := os.ReadFile("/proc/self/statm")
 	if fields := bytes.Fields(b); err == nil && len(fields) > 1 {
-		pages, _ := strconv.ParseUint(string(fields[1]), 10, 64) // 0 if it is no number
+		pages, _ := strconv.ParseUint(string(fields[1]), 10, 64) // 0 if malformed
 		return pages * uint64(os.Getpagesize())
 	}
 	return 0
 }
 
-// machineMemory returns the bytes of memory that the machine has; 0 if that is unknown.
+// machineMemory returns the machine's total memory in bytes, or 0 if unknown.
 func machineMemory() uint64 {
 	var i unix.Sysinfo_t
 	if unix.Sysinfo(&i) != nil {

@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// ownFiles is how many file descriptors are left for what is no client: the log,
-// snapshots, peers.
+// reservedFDs is the number of file descriptors reserved for the log, snapshots and peers.
 const ownFiles = 512
 
 // mostConnections returns how many clients the process's limit of open files
@@ -22,7 +21,7 @@ func mostConnections() (n int64, limited bool) {
 	return max(1, int64(min(limit.Cur, math.MaxInt32))-ownFiles), true
 }
 
-// cpuTimes returns the time that the process has used.
+// cpuTimes returns the CPU time that the process has used.
 func cpuTimes() (user, system time.Duration) {
 	var u syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &u) != nil {

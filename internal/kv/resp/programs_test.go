@@ -68,7 +68,7 @@ func TestGoRedis(t *testing.T) {
 	}
 }
 
-// Several clients count by optimistic locking, as the documentation of go-redis has it.
+// Several clients increment a counter with optimistic locking, as in the go-redis documentation.
 func TestGoRedisTransactions(t *testing.T) {
 	_, address := start(t, newFake(), Options{})
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
@@ -121,7 +121,7 @@ func TestGoRedisTransactions(t *testing.T) {
 	require.NoError(t, c.ConfigSet(ctx, "slowlog-max-len", "10").Err())
 }
 
-// program returns the path of a program, or skips the test.
+// requireBinary returns the path of a binary, or skips the test.
 func program(t testing.TB, name, pkg string) string {
 	t.Helper()
 	return software.Program(t, name, pkg)

@@ -18,7 +18,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node"
 )
 
-// talk is what two clients, a and b, say to a server. Commands of one line are sent at once.
+// pubSubScript lists the commands of two clients, a and b. The commands on one line are pipelined.
 var talk = []string{
 	"b FLUSHALL",
 	"a SUBSCRIBE x y x",
@@ -59,7 +59,7 @@ func TestMessagesAreThoseOfRedis(t *testing.T) {
 			expected, got := newTalk(t, theirs, proto), newTalk(t, ours, proto)
 			for i, line := range talk {
 				if proto == "2" && strings.Contains(line, "quiet") {
-					continue // CLIENT is not allowed beside messages
+					continue // RESP2 does not allow CLIENT while subscribed
 				}
 				require.Equal(t, expected.say(i, line), got.say(i, line), line)
 			}
@@ -92,7 +92,7 @@ func newTalk(t *testing.T, address, proto string) talkers {
 	return talkers{t: t, a: dial(), b: dial()}
 }
 
-// say sends a line of the talk and returns what both clients get then.
+// run sends one line of a script and returns the output that both clients receive.
 func (s talkers) say(i int, line string) (heard string) {
 	who, commands, _ := strings.Cut(line, " ")
 	speaker := s.a
@@ -120,11 +120,11 @@ func (s talkers) say(i int, line string) (heard string) {
 	return heard
 }
 
-// readValue returns one value of the protocol.
+// readValue reads one raw RESP value.
 func readValue(t *testing.T, r *bufio.Reader) string {
 	line, err := r.ReadString('\n')
 	require.NoError(t, err)
-	n, _ := strconv.Atoi(strings.TrimSpace(line[1:])) // no number: no parts
+	n, _ := strconv.Atoi(strings.TrimSpace(line[1:])) // 0 if the line has no length
 	switch line[0] {
 	case '%':
 		n *= 2
@@ -144,7 +144,7 @@ func readValue(t *testing.T, r *bufio.Reader) string {
 	return line
 }
 
-// otherNodes is a node that knows others, with a client there for each message.
+// otherNodes is a fake PubSub that reports one remote receiver per byte of a message.
 type otherNodes struct{ subscribers node.Subscribers }
 
 func (o *otherNodes) Attend(s node.Subscribers) { o.subscribers = s }
@@ -199,7 +199,7 @@ func TestSubscriptionsEndWithTheRightToThem(t *testing.T) {
 	require.Equal(t, access.ReasonChannel, s.audit.Entries()[0].Reason)
 }
 
-// TestMessagesComeOverTLS: there a goroutine waits for the client, and a message has it stop waiting.
+// A TLS connection's goroutine blocks in Read, so a message must interrupt it.
 func TestMessagesComeOverTLS(t *testing.T) {
 	secure, trusting := testTLS(t)
 	s, address := start(t, newFake(), Options{})
@@ -213,7 +213,7 @@ func TestMessagesComeOverTLS(t *testing.T) {
 	for i := range 1000 {
 		text := strconv.Itoa(i)
 		publisher.do("PUBLISH news "+text, ":1\r\n")
-		if i%3 == 0 { // commands of the subscriber cross the messages
+		if i%3 == 0 { // interleave the subscriber's commands with the messages
 			require.NoError(t, subscription.Ping(t.Context()))
 		}
 	}

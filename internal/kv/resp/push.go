@@ -8,18 +8,18 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/budget"
 )
 
-// message is a whole push of RESP3 (">3\r\n..."), which a client that speaks RESP2 gets as an array, or a line of MONITOR. Many
-// clients can be owed the same one. It is charged to the budget once, until the last reference is released.
+// message is a complete RESP3 push (">3\r\n..."), which RESP2 clients receive as an array, or a MONITOR line. It may be
+// queued for many clients. It is charged to the budget once, until the last reference is released.
 type message struct {
 	text   []byte
 	budget *budget.Budget
 	refs   atomic.Int32
 }
 
-// messageBytes is what a message takes besides its text.
+// messageBytes is the memory overhead of a message.
 const messageBytes = 48
 
-// newMessage returns a message with one reference, the caller's. It keeps the text.
+// newMessage returns a message with one reference, owned by the caller. It retains text.
 func (s *Server) newMessage(text []byte) *message {
 	s.shedBacklog()
 	m := &message{text: text, budget: s.options.Budget}
@@ -40,26 +40,27 @@ func releaseAll(messages []*message) {
 	}
 }
 
-// pushed are the messages that a client is owed and that are no replies, such as those of channels.
-// Any goroutine adds some; the connection puts them between its replies.
+// pushQueue holds a client's pending push messages, such as pub/sub messages. Any goroutine may add to it. The
+// connection sends them between replies.
 type pushed struct {
-	owed atomic.Int64 // bytes of all of them
-	// slots pays for long queues. sendingBytes is the length of sending.
+	owed atomic.Int64 // total size of the queued messages
+	// slots accounts for the capacity of long queues. sendingBytes is the length of sending.
 	slots        budget.Hold
 	sendingBytes atomic.Int64
 
 	mu       sync.Mutex
 	messages []*message // guarded by mu
-	over     bool       // the client is cut off; guarded by mu
-	manyAt   time.Time  // when it was owed more than it may be for long; guarded by mu
+	over     bool       // no more messages are accepted; guarded by mu
+	manyAt   time.Time  // when the soft limit was crossed; guarded by mu
 
-	// taken are messages on their way into the output, from next on. They are the driver's.
+	// batch[next:] holds the messages being moved to the output. Owned by the driver.
 	taken   []*message
 	next    int
-	sending *message // a long one that the client takes from where it is
+	sending *message // a long message that is being written without copying
 }
 
-// slotBytes returns what is charged for a queue with room for so many messages: a pointer each, and the garbage of its growth.
+// slotBytes returns the memory charged for a queue of the given capacity: a pointer per slot, plus the garbage left by
+// growing it.
 func slotBytes(room int) int64 {
 	if room <= keepPushed {
 		return 0
@@ -67,7 +68,7 @@ func slotBytes(room int) int64 {
 	return 16 * int64(room)
 }
 
-// backlog returns the memory that the client keeps in use, if no other is owed the same messages.
+// backlog returns the memory that the queue pins, assuming that no other client shares its messages.
 func (p *pushed) backlog() int64 { return p.owed.Load() + p.sendingBytes.Load() + p.slots.Held() }
 
 func (p *pushed) isOver() bool {
@@ -76,7 +77,7 @@ func (p *pushed) isOver() bool {
 	return p.over
 }
 
-// end drops the queued messages and takes no more. It returns false if that had happened before.
+// shutdown drops the queued messages and rejects new ones. It returns false if the queue was already shut down.
 func (p *pushed) end() bool {
 	p.mu.Lock()
 	messages, was := p.messages, p.over
@@ -96,7 +97,7 @@ func (p *pushed) close() {
 	p.slots.Close()
 }
 
-// sent releases the long message that the client has taken.
+// releaseSending releases the long message once it has been written.
 func (p *pushed) sent() {
 	if p.sending != nil {
 		p.sendingBytes.Store(0)
@@ -105,15 +106,15 @@ func (p *pushed) sent() {
 	}
 }
 
-// push gives the client a message that no other gets; see pushShared.
+// push queues a message for this client only; see pushShared.
 func (c *conn) push(text []byte) {
 	m := c.server.newMessage(text)
 	c.pushShared(m)
 	m.release()
 }
 
-// pushShared gives the client a message between two replies, after those that were pushed before. Any goroutine may call it,
-// and none waits: a client that does not read is cut off when it is owed too much.
+// pushShared queues a message, to be sent between replies and after earlier messages. Any goroutine may call it. It
+// never blocks: a client that does not read is disconnected when it exceeds its output limit.
 func (c *conn) pushShared(m *message) {
 	p, limit, size := &c.pushed, &c.server.outputLimits.Load().pushes, int64(len(m.text))
 	p.mu.Lock()
@@ -136,19 +137,19 @@ func (c *conn) pushShared(m *message) {
 	}
 }
 
-// cutOff ends a connection that is owed too many messages. Any goroutine may call it.
+// disconnect closes a connection that has too many pending messages. Any goroutine may call it.
 func (c *conn) cutOff(why string) {
 	if c.pushed.end() {
 		c.server.stats.outputLimit.Add(1)
 		c.server.options.Logger.Warn(why, "client", c.id, "address", c.remote, "bytes", c.pushed.owed.Load())
-		go c.wire.Close() // with TLS it may wait
+		go c.wire.Close() // closing a TLS connection may block
 	}
 }
 
-// keepPushed is for how many messages a connection keeps room.
+// maxRetainedPushes is the queue capacity that a connection retains.
 const keepPushed = 256
 
-// takePushed puts what was pushed until now into the output. It returns nothing when that is all there.
+// drainPushes moves the queued messages to the output. It returns needNothing unless a write blocks or fails.
 func (c *conn) takePushed() need {
 	p := &c.pushed
 	if len(c.rest) == 0 {
@@ -157,7 +158,7 @@ func (c *conn) takePushed() need {
 	switch {
 	case p.owed.Load() == 0, c.repliesFirst():
 		return nothing
-	case c.copying != nil, c.dropping > 0: // nothing may come into a file, or after the last word
+	case c.copying != nil, c.dropping > 0: // never write into an RDB file or after a protocol error
 		return nothing
 	}
 	for last := false; ; last = true {
@@ -179,14 +180,14 @@ func (c *conn) takePushed() need {
 	}
 }
 
-// repliesFirst tells whether messages wait for a reply that will be there in a moment: who publishes to
-// himself, or runs a script that does, gets the message after the reply.
+// shouldDelayPushes reports whether messages should wait for an imminent reply. A client that publishes to itself,
+// directly or from a script, gets the reply before the message.
 func (c *conn) repliesFirst() bool {
 	g := &c.group
 	return g.begun && g.collected < g.size && !c.waits() && (time.Since(c.groupBegan) < flushGrace || c.awaitsOwnMessages())
 }
 
-// takeMessage puts the next message into the output. A long one the client takes from where it is.
+// appendMessage moves the next message to the output. A long message is written without copying.
 func (c *conn) takeMessage(m *message) need {
 	text := m.text
 	if len(c.out) > 0 && len(c.out)+len(text) > keepOutput {

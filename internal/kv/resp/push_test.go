@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// onBothDrivers runs a test with connections of a loop, and with such that have a goroutine.
+// onBothDrivers runs a test once with event loops and once with a goroutine per connection.
 func onBothDrivers(t *testing.T, test func(t *testing.T)) {
 	t.Run("loop", test)
 	t.Run("goroutine", func(t *testing.T) {
@@ -23,7 +23,7 @@ func onBothDrivers(t *testing.T, test func(t *testing.T)) {
 	})
 }
 
-// dialConn connects a client, and returns the server's side of it, too.
+// dialConn connects a client and also returns the server's conn for it.
 func dialConn(t *testing.T, s *Server, address string) (*conn, net.Conn, *bufio.Reader) {
 	t.Helper()
 	client, err := net.Dial("tcp", address)

@@ -7,26 +7,27 @@ import (
 )
 
 const (
-	// requestCopies is how often a write is in memory until it is applied: in the connection's buffer, in its log entry, and
-	// on its way to the disk and to the other replicas.
+	// requestCopies is the number of copies of a write that are in memory until it is applied: in the connection's
+	// buffer, in its log entry, and in transit to the disk and to other replicas.
 	requestCopies = 4
-	// argumentBytes is the memory that an argument takes besides its text, and queuedBytes is the same for a queued command.
+	// argumentBytes and queuedBytes are the memory overhead of an argument and of a queued command.
 	argumentBytes = 100
 	queuedBytes   = 200
 )
 
-// requestMemory is the memory of a connection's long requests. Those that fit into keepReadBuffer are not charged.
+// requestMemory accounts for a connection's large requests. Requests that fit in maxRetainedInput are not charged.
 type requestMemory struct {
 	input   budget.Hold // the parser's buffer
 	queue   budget.Hold // the commands since MULTI
-	waiting bool        // for more of input
-	refusal error       // why that failed; written before the connection is resumed
+	waiting bool        // waiting for input to grow
+	refusal error       // result of that wait; set before the connection is resumed
 }
 
-// overBudget is the reason to answer and hang up when there is no memory for the rest of a request.
+// overBudgetError means that there is no memory for the rest of a request. It is sent to the client, and the connection
+// is closed.
 type overBudget struct{ error }
 
-// reserveInput makes sure that the budget covers what is read next. It returns nothing if it does, and if the request was refused.
+// reserveInput reserves memory for the next read. It returns needNothing if that succeeded or the request was rejected.
 func (c *conn) reserveInput() need {
 	m, p := &c.requests, &c.parser
 	if m.waiting {
@@ -69,7 +70,7 @@ func (c *conn) reserveInput() need {
 	return needCalls
 }
 
-// refuseInput drops the request that is being read. The connection ends with the error.
+// rejectInput drops the request being read. The connection is closed after the error is sent.
 func (c *conn) refuseInput(why error) {
 	c.group.err = overBudget{why}
 	c.parser.forget()
@@ -77,7 +78,7 @@ func (c *conn) refuseInput(why error) {
 	c.requests.input.ReleaseAll()
 }
 
-// reserveQueue makes sure that the budget covers a transaction with one more command of so many arguments, or returns why not.
+// reserveQueue reserves memory for one more queued command with the given number of arguments.
 func (c *conn) reserveQueue(t *transaction, arguments int) error {
 	t.overhead += queuedBytes + int64(arguments)*argumentBytes/requestCopies
 	need := int64(t.bytes)*requestCopies + t.overhead

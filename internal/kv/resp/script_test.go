@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// scriptLines are commands about scripts that get the same replies from a Redis.
+// scriptLines lists scripting commands whose replies must match Redis.
 var scriptLines = []string{
 	`EVAL "return 1" 0`,
 	`EVAL "return {KEYS[1],KEYS[2],ARGV[1],#ARGV}" 2 a b c d`,
@@ -49,14 +49,14 @@ func TestScriptsAreServedAsInRedis(t *testing.T) {
 	redisAddress := startRedis(t)
 	_, address := start(t, newFake(), Options{})
 	ours, theirs := dial(t, address), dial(t, redisAddress)
-	for range 2 { // scripts that are known may be executed in another way
+	for range 2 { // cached scripts may take a different path
 		for _, line := range scriptLines {
 			assert.Equal(t, theirs.ask(line), ours.ask(line), line)
 		}
 	}
 }
 
-// TestAScriptThatSurelyReadsIsNoWrite: from the second time on it does not go through the log.
+// From its second execution on, a script that provably only reads does not go through the log.
 func TestAScriptThatSurelyReadsIsNoWrite(t *testing.T) {
 	f, writes := newFake(), 0
 	f.before = func(c *command.Call) {
@@ -68,10 +68,10 @@ func TestAScriptThatSurelyReadsIsNoWrite(t *testing.T) {
 	c := dial(t, address)
 	for _, try := range []struct {
 		line, reply string
-		writes      int // of three
+		writes      int // out of three executions
 	}{
 		{`EVAL "return redis.call('get', KEYS[1])" 1 k`, "$-1\r\n", 1},
-		{`EVALSHA 4e6d8fc8bb01276962cce5371fa795a7763657ae 1 k`, "$-1\r\n", 0}, // the same
+		{`EVALSHA 4e6d8fc8bb01276962cce5371fa795a7763657ae 1 k`, "$-1\r\n", 0}, // the same script
 		{`EVAL "local call = redis.call return call('llen', KEYS[1])" 1 l`, ":0\r\n", 1},
 		{`EVAL "return redis.call('del', KEYS[1])" 1 k`, ":0\r\n", 3},
 		{`EVAL "return redis.call(ARGV[1], KEYS[1])" 1 k get`, "$-1\r\n", 3},
@@ -91,7 +91,7 @@ func TestAScriptThatSurelyReadsIsNoWrite(t *testing.T) {
 
 	c.do("READONLY", "+OK\r\n")
 	writes = 0
-	c.do(`EVAL "return redis.call('get', KEYS[1])" 1 k`, "$-1\r\n") // not from a copy that may be behind
+	c.do(`EVAL "return redis.call('get', KEYS[1])" 1 k`, "$-1\r\n") // must not run on a possibly stale replica
 	require.Equal(t, 1, writes)
 }
 
@@ -105,7 +105,7 @@ func TestAScriptThatIsStoppedChangesNothing(t *testing.T) {
 	c.do("EXISTS l", ":0\r\n")
 }
 
-// TestScriptsForValkey: they know redis as server, and SCRIPT SHOW gives them back.
+// Valkey scripts use server as an alias for redis, and SCRIPT SHOW returns their source.
 func TestScriptsForValkey(t *testing.T) {
 	_, address := start(t, newFake(), Options{})
 	c := dial(t, address)

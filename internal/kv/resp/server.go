@@ -28,13 +28,13 @@ type Server struct {
 	slowlog  slowlog
 	latency  latencyMonitor
 	pause    pause
-	handlers []handler // by spec ID; nil for what the backend executes
+	handlers []handler // by spec ID; nil for commands that the backend executes
 	started  time.Time
 	runID    string
 	topology topologyReplies
 	audit    *access.Audit
-	tracker  *tracking.Tracker // nil: clients cannot track
-	// subscriptions are those to channels.
+	tracker  *tracking.Tracker // nil if CLIENT TRACKING is unsupported
+	// subscriptions holds the pub/sub subscriptions.
 	subscriptions subscriptions
 	monitors      monitors
 	scripts       *scripts.Texts
@@ -43,12 +43,12 @@ type Server struct {
 	maxConnections atomic.Int64
 	idleTimeout    atomic.Int64 // nanoseconds
 	outputLimits   atomic.Pointer[outputLimits]
-	idle           sync.Map // values of those settings by name, where they were set
+	idle           sync.Map // values set for noopSettings, by name
 
 	nextID    atomic.Uint64
-	strangers atomic.Int64 // clients that have to log in
+	strangers atomic.Int64 // number of clients that must log in
 	draining  atomic.Bool
-	copies    atomic.Bool    // a client gets a file
+	copies    atomic.Bool    // an RDB transfer is in progress
 	running   sync.WaitGroup // connections and the monitor
 	stop      chan struct{}  // closed when the server stops
 
@@ -59,13 +59,13 @@ type Server struct {
 	mu        sync.Mutex
 	listeners map[net.Listener]struct{}
 	conns     map[uint64]*conn
-	waiting   []*conn // strangers, the oldest first, and some that are none any more
-	loops     []*loop // none where the system has none
-	serving   bool    // the monitor and the loops run
+	waiting   []*conn // unauthenticated clients, oldest first; may include some that have since logged in
+	loops     []*loop // empty on platforms without event loops
+	serving   bool    // the monitor and the loops are running
 	closed    bool
 }
 
-// New makes a server. It does nothing before Serve.
+// New returns a server. It is inactive until Serve is called.
 func New(o Options) *Server {
 	s := &Server{
 		options:   o.withDefaults(),
@@ -109,8 +109,8 @@ func New(o Options) *Server {
 	return s
 }
 
-// Serve accepts connections until the listener fails or the server is shut down;
-// then it returns nil. It closes the listener.
+// Serve accepts connections until the listener fails or the server is shut down. It returns nil after a shutdown, and
+// always closes the listener.
 func (s *Server) Serve(l net.Listener) error { return s.serve(l, port{}) }
 
 func (s *Server) serve(l net.Listener, p port) error {
@@ -142,7 +142,7 @@ func (s *Server) serve(l net.Listener, p port) error {
 		case s.draining.Load() || errors.Is(err, net.ErrClosed):
 			return nil
 		case isTemporary(err):
-			// Out of file descriptors, most likely: others will be closed.
+			// Most likely out of file descriptors, so wait for some to be closed.
 			s.options.Logger.Warn("failed to accept a connection", "error", err, "retryIn", pause)
 			select {
 			case <-time.After(pause):
@@ -156,8 +156,8 @@ func (s *Server) serve(l net.Listener, p port) error {
 	}
 }
 
-// startLoops starts a loop for every two processors: replicas and the log need some as well,
-// and the more clients a loop has, the more of their commands share an entry and a sync.
+// startLoops starts one event loop per two CPUs. Replicas and the log need CPU too, and the more clients a loop has,
+// the more commands share a log entry and a sync.
 func (s *Server) startLoops() {
 	for range (runtime.GOMAXPROCS(0) + 1) / 2 {
 		l, err := newLoop(s)
@@ -175,7 +175,7 @@ func isTemporary(err error) bool {
 	return errors.As(err, &t) && t.Temporary()
 }
 
-// accept starts a connection, or refuses it.
+// accept starts serving a connection, or rejects it.
 func (s *Server) accept(socket net.Conn, p port) {
 	c := newConn(s, socket)
 	c.port = p
@@ -208,7 +208,7 @@ func (s *Server) accept(socket net.Conn, p port) {
 	s.stats.connections.Add(1)
 }
 
-// left forgets a connection that has ended.
+// removeConn releases the resources of a closed connection.
 func (s *Server) left(c *conn) {
 	if c.copying != nil {
 		c.copying.stop()
@@ -226,8 +226,7 @@ func (s *Server) left(c *conn) {
 	s.running.Done()
 }
 
-// refuse tells a client that there are too many. If it cannot be told, it sees the
-// connection end.
+// rejectMaxClients sends the error for too many clients. If the write fails, the client only sees the connection close.
 func refuse(socket net.Conn) {
 	// The socket's buffer is empty, so in practice this does not block.
 	if socket.SetWriteDeadline(time.Now().Add(time.Second)) == nil {
@@ -235,9 +234,8 @@ func refuse(socket net.Conn) {
 	}
 }
 
-// Shutdown stops accepting, lets every connection finish and answer the commands
-// that it has read, and closes it. When the context ends first, the rest is cut
-// off and the context's error returned.
+// Shutdown stops accepting connections, lets each connection finish and answer the commands that it has read, and
+// closes it. If ctx ends first, Shutdown closes the remaining connections and returns the context's error.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.draining.Store(true)
 	s.mu.Lock()
@@ -285,11 +283,11 @@ func (s *Server) connections() []*conn {
 	})
 }
 
-// monitorEvery is how often clients are checked against the timeouts.
+// monitorInterval is how often clients are checked for timeouts.
 const monitorEvery = 250 * time.Millisecond
 
-// monitor cuts off clients that are silent or do not take their replies, and
-// samples the rate of commands. Doing it here costs connections no timers.
+// monitor disconnects clients that are idle or not reading their replies, and samples the command rate. Doing so
+// centrally avoids a timer per connection.
 func (s *Server) monitor() {
 	defer s.running.Done()
 	tick := time.NewTicker(monitorEvery)
@@ -318,7 +316,7 @@ func (s *Server) monitor() {
 	}
 }
 
-// sleep returns after d, or when the server stops.
+// sleep waits for d, or until the server stops.
 func (s *Server) sleep(d time.Duration) {
 	if d <= 0 {
 		return

@@ -16,7 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// client is a connection that is spoken to in bytes.
+// client is a raw connection to a server.
 type client struct {
 	t    testing.TB
 	conn net.Conn
@@ -38,7 +38,7 @@ func (c *client) send(s string) {
 	require.NoError(c.t, err)
 }
 
-// sendBeside sends while the test goes on; the server need not take all of it.
+// sendAsync sends in the background. The server need not read all of s.
 func (c *client) sendBeside(s string) {
 	go func() { _, _ = io.WriteString(c.conn, s) }()
 }
@@ -78,11 +78,11 @@ func TestRepliesComeInOrder(t *testing.T) {
 	c.expect(want.String())
 }
 
-// lazy completes calls later, in any order, except that writes to a key keep theirs.
+// reorderingBackend completes calls asynchronously, and preserves only the order of calls on the same key.
 type lazy struct {
 	*fake
 	inFlight atomic.Int32
-	together atomic.Int32 // the most calls of one Submit
+	together atomic.Int32 // most calls in one Submit
 }
 
 func (l *lazy) Submit(calls []*command.Call) {
@@ -156,11 +156,11 @@ func TestEarlyRepliesDoNotWaitForLateOnes(t *testing.T) {
 	c.expect("+OK\r\n$1\r\n1\r\n+PONG\r\n")
 }
 
-// stalling completes calls on one key only when it is released.
+// stallingBackend holds calls on one key until release is closed.
 type stalling struct {
 	*fake
 	stall   string
-	stalled chan struct{} // told when it stalls, if somebody listens
+	stalled chan struct{} // receives a non-blocking signal when a call stalls
 	release chan struct{}
 }
 
@@ -241,7 +241,7 @@ func TestConnectionCommands(t *testing.T) {
 func TestViolationsOfTheProtocolAreAnsweredAndEndTheConnection(t *testing.T) {
 	s, address := start(t, newFake(), Options{MaxBulkBytes: 1000})
 	c := dial(t, address)
-	// The client goes on sending what the server will not read.
+	// The client keeps sending after the error.
 	c.sendBeside("PING\r\n*2\r\n$3\r\nGET\r\n$1001\r\n" + strings.Repeat("x", 500_000))
 	c.expect("+PONG\r\n-ERR Protocol error: invalid bulk length: 1001 bytes, an argument is limited to 1000\r\n")
 	c.expectClosed()
@@ -278,7 +278,7 @@ func TestClientsThatDoNotReadAreCutOff(t *testing.T) {
 	require.Eventually(t, func() bool { return s.stats.totals().bytesOut > 0 && len(s.connections()) == 0 }, time.Minute, 10*time.Millisecond)
 }
 
-// sips is a client that takes a few bytes at a time.
+// shortWriteSocket accepts at most size bytes per write.
 type sips struct {
 	wire
 	size int
@@ -287,7 +287,7 @@ type sips struct {
 // Write implements wire.
 func (s sips) Write(b []byte) (int, error) { return min(s.size, len(b)), nil }
 
-// TestAClientMayTakeItsTimeForALongReply: it is cut off only if it takes nothing.
+// A client may read a long reply slowly. It is disconnected only if it makes no progress.
 func TestAClientMayTakeItsTimeForALongReply(t *testing.T) {
 	socket, other := net.Pipe()
 	defer socket.Close()
@@ -302,7 +302,7 @@ func TestAClientMayTakeItsTimeForALongReply(t *testing.T) {
 	}
 }
 
-// TestAClientThatSendsTooMuchCanReadWhy: it looks at the answer when all is sent.
+// The client reads the error only after it has sent the whole request.
 func TestAClientThatSendsTooMuchCanReadWhy(t *testing.T) {
 	_, address := start(t, newFake(), Options{MaxBulkBytes: 1 << 20})
 	c := dial(t, address)
@@ -391,7 +391,7 @@ func TestClientListAndKill(t *testing.T) {
 	a.expectClosed()
 }
 
-// A connection that no loop takes has a goroutine of its own, and does the same.
+// Connections that run on their own goroutine behave like those in an event loop.
 func TestConnectionsOutsideOfLoopsDoTheSame(t *testing.T) {
 	hideSockets = true
 	defer func() { hideSockets = false }()
@@ -405,7 +405,7 @@ func TestConnectionsOutsideOfLoopsDoTheSame(t *testing.T) {
 	}
 }
 
-// late is a driver and a wire that do nothing by themselves.
+// manualDriver is a driver and a clientSocket that only records calls.
 type late struct {
 	submitted []*command.Call
 	resumed   int
@@ -422,8 +422,8 @@ func (l *late) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Somebody who looks between the end of a call and the news of it must not go on to the
-// next commands: the news would count for those.
+// If proceed runs after a call completes but before its callback, it must not start the next group, or the callback
+// would be counted for that group.
 func TestTheNextCommandsWaitForTheNewsOfTheLast(t *testing.T) {
 	client, server := net.Pipe()
 	defer client.Close()
@@ -434,7 +434,7 @@ func TestTheNextCommandsWaitForTheNewsOfTheLast(t *testing.T) {
 	require.Equal(t, needCalls, read("GET a\r\nSET a 1\r\n"))
 	require.Len(t, l.submitted, 1)
 	get := l.submitted[0]
-	get.OnComplete = func(*command.Call) {} // the news comes later
+	get.OnComplete = func(*command.Call) {} // the callback runs later
 	get.Complete([]byte("$-1\r\n"))
 	require.Equal(t, needCalls, c.proceed())
 	require.Len(t, l.submitted, 1)
@@ -448,7 +448,7 @@ func TestTheNextCommandsWaitForTheNewsOfTheLast(t *testing.T) {
 	require.Equal(t, "$-1\r\n+OK\r\n", l.sent)
 }
 
-// TestWhoTalksNonsenseIsCutOff, however much there is of it, and not only when it is silent.
+// A client that keeps sending garbage is disconnected even though it never goes silent.
 func TestWhoTalksNonsenseIsCutOff(t *testing.T) {
 	_, address := start(t, newFake(), Options{})
 	for _, nonsense := range []string{"\x00", "*\x00", "$\x00"} {

@@ -7,9 +7,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// Session is a connection that its owner drives, without a socket or a goroutine. It lets the simulation send pipelines
-// through the code that real clients use, repeatably. That holds for data commands, transactions and scripts; some
-// server commands start goroutines. One goroutine uses a session at a time.
+// Session is a connection without a socket or a goroutine, driven by its owner. It lets the simulation send pipelines
+// deterministically through the code that serves real clients. That holds for data commands, transactions and scripts;
+// some server commands start goroutines. A Session is not safe for concurrent use.
 type Session struct {
 	conn   *conn
 	wake   func()
@@ -18,8 +18,8 @@ type Session struct {
 	closed bool
 }
 
-// NewSession opens a session on the plain port. Replies are written to out, which must take them whole. wake is called
-// when the backend has completed calls: the owner must then call Proceed, but not from within wake.
+// NewSession opens a session on the plain port. Replies are written to out, which must not return short writes. wake is
+// called when the backend has completed calls; the owner must then call Proceed, but not from within wake.
 func (s *Server) NewSession(out io.Writer, wake func()) *Session {
 	c := newConn(s, noSocket{})
 	session := &Session{conn: c, wake: wake, needs: needInput}
@@ -28,13 +28,13 @@ func (s *Server) NewSession(out io.Writer, wake func()) *Session {
 	return session
 }
 
-// Send gives the session bytes from its client, and serves them as far as possible.
+// Send passes client input to the session and serves as much of it as possible.
 func (s *Session) Send(input []byte) {
 	s.input = append(s.input, input...)
 	s.Proceed()
 }
 
-// Proceed serves what can be served now. It may be called at any time.
+// Proceed serves commands until it would block. It may be called at any time.
 func (s *Session) Proceed() {
 	if s.needs == needEnd {
 		return
@@ -53,7 +53,7 @@ func (s *Session) Proceed() {
 	}
 }
 
-// Close is the client hanging up. Commands that it has sent may still be executed.
+// Close disconnects the client. Commands that it has sent may still be executed.
 func (s *Session) Close() {
 	s.closed = true
 	s.conn.client.Leave()
@@ -69,7 +69,7 @@ func (s *Session) resume(*conn) { s.wake() }
 // stir implements driver.
 func (s *Session) stir(*conn) { s.wake() }
 
-// writerWire is a wire that has nothing to close.
+// writerSocket adapts an io.Writer to clientSocket.
 type writerWire struct{ io.Writer }
 
 // CloseWrite implements wire.
@@ -78,7 +78,7 @@ func (writerWire) CloseWrite() error { return nil }
 // Close implements wire.
 func (writerWire) Close() error { return nil }
 
-// noSocket has only the addresses that newConn asks for.
+// addrOnlyConn is a net.Conn that provides only the addresses that newConn needs.
 type noSocket struct{ net.Conn }
 
 // LocalAddr implements net.Conn.

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// As in Redis, an entry has at most so many arguments, of so many bytes.
+	// As in Redis, these limit the number and length of an entry's arguments.
 	slowlogArgs     = 32
 	slowlogArgBytes = 128
 
@@ -20,14 +20,13 @@ const (
 	slowlogDefaultLength    = 128
 )
 
-// slowlog keeps the last commands that took long: from when they were given to the
-// backend to when their replies were there, so the way to the leader and to a
-// majority is in it.
+// slowlog records the most recent slow commands. A command is timed from submission to reply, which includes forwarding
+// to the leader and replication to a majority.
 type slowlog struct {
 	threshold atomic.Int64 // nanoseconds; negative: off
 
 	mu      sync.Mutex
-	length  int         // most entries; guarded by mu
+	length  int         // maximum number of entries; guarded by mu
 	nextID  int64       // guarded by mu
 	entries []slowEntry // oldest first; guarded by mu
 }
@@ -45,13 +44,13 @@ func (s *slowlog) init() {
 	s.length = slowlogDefaultLength
 }
 
-// isSlow tells whether a time is one for the log.
+// isSlow reports whether a duration reaches the threshold.
 func (s *slowlog) isSlow(took time.Duration) bool {
 	t := s.threshold.Load()
 	return t >= 0 && int64(took) >= t
 }
 
-// add notes a command. The arguments are copied, without secrets.
+// add records a command. It copies the arguments and redacts secrets.
 func (s *slowlog) add(c *conn, args [][]byte, took time.Duration) {
 	c.mu.Lock()
 	e := slowEntry{at: time.Now(), took: took, args: slowArgs(command.Redacted(args)), address: c.remote, name: c.about.name}
@@ -64,10 +63,10 @@ func (s *slowlog) add(c *conn, args [][]byte, took time.Duration) {
 	s.cut()
 }
 
-// cut drops the oldest entries. The caller holds the lock.
+// trim drops the oldest entries beyond the limit. The caller holds mu.
 func (s *slowlog) cut() {
 	if over := len(s.entries) - s.length; over > 0 {
-		s.entries = s.entries[over:] // growing gives the room of what was dropped back
+		s.entries = s.entries[over:] // the dropped prefix is freed when append reallocates
 	}
 }
 

@@ -2,7 +2,7 @@ package resp
 
 import "time"
 
-// SlowCommand is an entry of the slow log: arguments are cut as SLOWLOG GET has them, without secrets.
+// SlowCommand is an entry of the slow log. Its arguments are truncated and redacted as in SLOWLOG GET.
 type SlowCommand struct {
 	At      time.Time
 	Took    time.Duration
@@ -10,7 +10,7 @@ type SlowCommand struct {
 	Address string // of the client
 }
 
-// SlowCommands returns what SLOWLOG GET does, newest first.
+// SlowCommands returns the entries of the slow log, newest first.
 func (s *Server) SlowCommands() []SlowCommand {
 	s.slowlog.mu.Lock()
 	entries := s.slowlog.entries // never changed, only appended to or replaced

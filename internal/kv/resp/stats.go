@@ -12,13 +12,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// latencyBuckets is the number of buckets of a latency histogram: bucket i counts
-// commands that took less than 2^i microseconds, and not less than half of that;
-// the last one everything above 4 seconds.
+// latencyBuckets is the number of buckets in a latency histogram. Bucket i counts latencies in [2^(i-1), 2^i)
+// microseconds, and the last bucket counts everything above 4 seconds.
 const latencyBuckets = 24
 
-// stats count what the server does. Hot counters are spread over shards, so that
-// connections on different processors do not fight over cache lines.
+// stats holds the server's counters. Hot counters are sharded so that connections on different CPUs do not contend for
+// cache lines.
 type stats struct {
 	shards []shard
 
@@ -26,25 +25,25 @@ type stats struct {
 	rejected       atomic.Uint64
 	protocolErrors atomic.Uint64
 	outputLimit    atomic.Uint64
-	keys           [2]keyspace  // as plain clients see them, and as cluster clients do
-	foreignAt      atomic.Int64 // when a client that speaks HTTP was last logged, Unix nanoseconds
+	keys           [2]keyspace  // for the plain port and the cluster port
+	foreignAt      atomic.Int64 // Unix nanoseconds
 
-	// Clients that left without ever having logged in, in this minute and the one before.
+	// Clients that disconnected without logging in, in the current and the previous minute.
 	anonymousLeft, anonymousLeftBefore atomic.Int64
-	minute                             time.Time // when this minute began; the monitor's
+	minute                             time.Time // start of the current minute; owned by the monitor
 
 	mu      sync.Mutex
 	errors  map[string]uint64 // by kind; guarded by mu
-	samples []moment          // the last ones, oldest first; guarded by mu
+	samples []moment          // recent samples, oldest first; guarded by mu
 }
 
-// moment is a sample of the counters that rates are made of.
+// rateSample is a snapshot of the counters from which rates are computed.
 type moment struct {
 	at time.Time
 	totals
 }
 
-// rateSamples is from how many samples rates are made: two seconds.
+// rateSamples is the number of samples over which rates are computed: two seconds' worth.
 const rateSamples = int(2*time.Second/monitorEvery) + 1
 
 type shard struct {
@@ -56,7 +55,7 @@ type shard struct {
 
 type commandStats struct {
 	calls, failed atomic.Uint64
-	refused       atomic.Uint64 // before they were executed
+	refused       atomic.Uint64 // rejected before execution
 	nanoseconds   atomic.Uint64
 	latency       [latencyBuckets]atomic.Uint64
 }
@@ -75,7 +74,7 @@ func (s *stats) init() {
 
 func (s *stats) shard(id uint64) *shard { return &s.shards[id&uint64(len(s.shards)-1)] }
 
-// runOf counts neighbouring calls of the same command at once.
+// statsBatch accumulates consecutive calls of the same command, so that the shared counters are updated once.
 type runOf struct {
 	shard         *shard
 	took          time.Duration
@@ -92,7 +91,7 @@ func (r *runOf) add(spec *command.Spec, reply []byte) {
 	}
 	r.calls++
 	switch {
-	case spec == nil || len(reply) == 0: // there is no such command, or nothing to say
+	case spec == nil || len(reply) == 0: // unknown command or empty reply
 	case reply[0] == '-':
 		r.failed++
 	case spec.Flags&command.Looks == 0:
@@ -111,7 +110,7 @@ func (r *runOf) add(spec *command.Spec, reply []byte) {
 	}
 }
 
-// refuse counts a command that is not executed, if there is such a one.
+// countRejected counts a rejected command. It ignores unknown commands.
 func (h *shard) refuse(args [][]byte) {
 	spec := catalog.Commands.Lookup(args[0])
 	if spec != nil && len(args) > 1 {
@@ -124,7 +123,7 @@ func (h *shard) refuse(args [][]byte) {
 	}
 }
 
-// look counts the key whose value a reply begins with, or null.
+// countLookup counts a miss if reply starts with a null, and a hit otherwise.
 func (r *runOf) look(reply []byte) {
 	if reply[0] == '_' || reply[1] == '-' { // _ or $-1
 		r.misses++
@@ -153,7 +152,7 @@ func (r *runOf) end() {
 	c.latency[bucket].Add(r.calls)
 }
 
-// maxErrorKinds bounds the kinds of errors that are counted apart.
+// maxErrorKinds bounds the number of distinct error codes that are counted.
 const maxErrorKinds = 128
 
 // countError counts an error reply by its kind, the first word.
@@ -166,7 +165,7 @@ func (s *stats) countError(reply []byte) {
 	}
 }
 
-// sample notes the counters, for rates.
+// sample takes a snapshot of the counters for rates.
 func (s *stats) sample(now time.Time) {
 	if now.Sub(s.minute) >= time.Minute {
 		s.minute = now
@@ -213,21 +212,21 @@ func (s *stats) totals() (t totals) {
 	return t
 }
 
-// CommandStats is what was counted of one command.
+// CommandStats holds the statistics of one command.
 type CommandStats struct {
 	Spec          *command.Spec
 	Calls, Failed uint64
-	// Refused is how many were not executed and are no Calls: for their arguments, or the user's rights.
+	// Refused counts requests rejected for their arguments or permissions. They are not included in Calls.
 	Refused uint64
-	// Time is the sum of the times from reading a command to having its reply.
-	// Commands of one pipeline count with the time of the whole.
+	// Time is the total time from reading a command until its reply is ready. Each pipelined command counts the time of
+	// the whole pipeline.
 	Time time.Duration
-	// Latency counts calls: bucket i those that took less than 2^i
-	// microseconds and were not in an earlier bucket, the last one the rest.
+	// Latency is a histogram. Bucket i counts the calls that took less than 2^i microseconds and are not in an earlier
+	// bucket. The last bucket counts the rest.
 	Latency []uint64
 }
 
-// Quantile returns an upper bound of the time that a fraction q of calls took.
+// Quantile returns an upper bound on the q-quantile of the latency.
 func (c *CommandStats) Quantile(q float64) time.Duration {
 	left := q * float64(c.Calls)
 	for i, n := range c.Latency {
@@ -238,8 +237,8 @@ func (c *CommandStats) Quantile(q float64) time.Duration {
 	return time.Duration(1<<latencyBuckets) * time.Microsecond
 }
 
-// commandStats returns the commands that were called, in the order of the table, and if that is wanted those that were
-// only refused.
+// commandStats returns the statistics of the commands that were called, in command table order. If refused is set, it
+// includes commands that were only rejected.
 func (s *stats) commandStats(refused bool) []CommandStats {
 	var out []CommandStats
 	for id := range catalog.Commands.Specs() {
@@ -261,7 +260,7 @@ func (s *stats) commandStats(refused bool) []CommandStats {
 	return out
 }
 
-// reset sets everything to zero that CONFIG RESETSTAT does.
+// reset clears the counters that CONFIG RESETSTAT covers.
 func (s *stats) reset() {
 	for i := range s.shards {
 		h := &s.shards[i]

@@ -7,11 +7,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/access"
 )
 
-// loginTime is how long a client may be connected that has to log in and does not.
+// loginTimeout is how long a client that must log in may stay connected without doing so.
 const loginTime = time.Minute
 
-// makeRoom ends the connection that has been without its login for longest, when such have half of
-// all places: so strangers cannot keep out who has a password. The caller holds the lock.
+// limitUnauthenticated closes the oldest unauthenticated connection when such connections use more than half of the
+// client limit, so that they cannot lock out clients with valid credentials. The caller holds mu.
 func (s *Server) makeRoom(newest *conn) {
 	if newest.strangerSince.Load() == 0 {
 		return
@@ -30,8 +30,8 @@ func (s *Server) makeRoom(newest *conn) {
 	}
 }
 
-// noStranger takes a client out of their number that has logged in or left. It returns false if it
-// was none.
+// clearUnauthenticated stops counting a client as unauthenticated after it has logged in or disconnected. It returns
+// false if the client was not counted.
 func (s *Server) noStranger(c *conn) bool {
 	if c.strangerSince.Swap(0) == 0 {
 		return false
@@ -40,16 +40,16 @@ func (s *Server) noStranger(c *conn) bool {
 	return true
 }
 
-// forgetLoggedIn drops those from the strangers who are none any more.
+// pruneAwaitingLogin removes the clients that have logged in or disconnected from awaitingLogin.
 func (s *Server) forgetLoggedIn() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.waiting = slices.DeleteFunc(s.waiting, func(c *conn) bool { return c.strangerSince.Load() == 0 })
 }
 
-// usersChanged ends the connections whose login has ended, and those that may no longer hear what they have
-// subscribed to, or what MONITOR shows. Who waits for elements of a key that is forbidden now is told so. Others
-// learn of their new rights with their next command.
+// usersChanged closes the connections whose login was revoked, or that lost permission for a subscription or for
+// MONITOR. A client blocked on a key that is now forbidden gets an error. For other clients the new permissions apply
+// from their next command.
 func (s *Server) usersChanged(now *access.Users) {
 	for _, c := range s.connections() {
 		c.flushBroadcastCache()
@@ -67,8 +67,8 @@ func (s *Server) usersChanged(now *access.Users) {
 	}
 }
 
-// withoutLogin returns how many clients have sent commands without a login: those that are
-// connected, and those that have left within the last minute or two.
+// anonymousClients returns the number of clients that sent commands without logging in, and are connected or
+// disconnected within the last one to two minutes.
 func (s *Server) withoutLogin() int64 {
 	n := s.stats.anonymousLeft.Load() + s.stats.anonymousLeftBefore.Load()
 	for _, c := range s.connections() {

@@ -11,17 +11,17 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/notify"
 )
 
-// listening is a way to subscribe.
+// subscriptionKind distinguishes channel, pattern and shard channel subscriptions.
 type listening uint8
 
 const (
 	toChannel listening = iota
 	toPattern
-	toShard // to a channel, with SSUBSCRIBE
+	toShard // SSUBSCRIBE
 	listenings
 )
 
-// The words by which a client is told of a subscription, of its end, and of a message.
+// The first element of a subscribe confirmation, an unsubscribe confirmation and a message, by kind.
 var (
 	begunWords   = [listenings]string{"subscribe", "psubscribe", "ssubscribe"}
 	endedWords   = [listenings]string{"unsubscribe", "punsubscribe", "sunsubscribe"}
@@ -29,35 +29,35 @@ var (
 )
 
 const (
-	// subscriptionBytes is about what a subscription takes beside its name.
+	// subscriptionBytes is the approximate memory of a subscription, excluding its name.
 	subscriptionBytes = 256
-	// maxSubscriptionBytes bounds those of all clients of a node: about a million.
+	// maxSubscriptionBytes bounds the memory of all subscriptions on a node. It allows about a million.
 	maxSubscriptionBytes = 256 << 20
-	// maxPatternSteps bounds the work for one name and one pattern.
+	// maxPatternSteps bounds the work of matching one name against one pattern.
 	maxPatternSteps = 1 << 17
 )
 
-// subscriptions are those of all clients of this node. Who publishes holds the lock for reading until
-// all clients have the message, so that none gets one after the end of its subscription.
+// subscriptions holds the subscriptions of this node's clients. A publisher holds the read lock until the message is
+// queued for all subscribers, so no client receives a message after its subscription has ended.
 type subscriptions struct {
 	mu     sync.RWMutex
 	topics [listenings]map[string]*topic // guarded by mu
 	bytes  int64                         // guarded by mu
 
-	delivered atomic.Uint64 // messages, once for each client
+	delivered atomic.Uint64 // messages delivered, counted once per client
 }
 
-// topic is a channel or a pattern that somebody has subscribed to.
+// topic is a channel or pattern with at least one subscriber.
 type topic struct {
 	name    []byte
 	clients []*conn
 }
 
-// subscribed is what a client has subscribed to.
+// clientSubscriptions holds one client's subscriptions.
 type subscribed struct {
-	// places are those that it has in the clients of each topic; guarded by the mu of subscriptions.
+	// positions maps each topic name to the client's index in topic.clients. It is guarded by subscriptions.mu.
 	places [listenings]map[string]int
-	// counts are their numbers, for any goroutine.
+	// counts holds the number of subscriptions of each kind. Any goroutine may read it.
 	counts [listenings]atomic.Int32
 }
 
@@ -65,7 +65,7 @@ func (s *subscribed) isSubscribed() bool {
 	return s.counts[toChannel].Load()|s.counts[toPattern].Load()|s.counts[toShard].Load() != 0
 }
 
-// told is the number that a client is told with a subscription, or with its end.
+// reportedCount returns the subscription count to include in a confirmation.
 func (s *subscribed) told(how listening) int64 {
 	if how == toShard {
 		return int64(s.counts[toShard].Load())
@@ -73,8 +73,8 @@ func (s *subscribed) told(how listening) int64 {
 	return int64(s.counts[toChannel].Load() + s.counts[toPattern].Load())
 }
 
-// begin subscribes a client to names, and tells it of each. It returns false, and does nothing, if the
-// clients of this node have too many subscriptions.
+// subscribe subscribes a client to names and calls confirm for each. It does nothing and returns false if that would
+// exceed maxSubscriptionBytes.
 func (s *subscriptions) begin(c *conn, how listening, names [][]byte, tell func(name []byte)) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -112,7 +112,8 @@ func (s *subscriptions) add(c *conn, how listening, name string) {
 	s.bytes += subscriptionBytes + int64(len(name))
 }
 
-// end ends subscriptions of a client, and tells it of each; names nil: of all, and once if there was none.
+// unsubscribe unsubscribes a client from names and calls confirm for each. If names is nil, it removes all
+// subscriptions of the kind, and calls confirm(nil) if there are none.
 func (s *subscriptions) end(c *conn, how listening, names [][]byte, tell func(name []byte)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -130,7 +131,7 @@ func (s *subscriptions) end(c *conn, how listening, names [][]byte, tell func(na
 	}
 }
 
-// endAll ends all subscriptions of a client without a word.
+// unsubscribeAll removes all of a client's subscriptions without confirmations.
 func (s *subscriptions) endAll(c *conn) {
 	if !c.isSubscribed() {
 		return
@@ -186,7 +187,7 @@ func (s *subscriptions) Deliver(m command.Message) (clients int) {
 
 func (t *topic) give(m command.Message, push []byte) (clients int) {
 	key, namesKey := notify.KeyOf(m)
-	shared := t.clients[0].server.newMessage(push) // a topic ends with its last client
+	shared := t.clients[0].server.newMessage(push) // a topic always has at least one client
 	defer shared.release()
 	for _, c := range t.clients {
 		if !namesKey || c.mayKnow(key) {
@@ -197,7 +198,7 @@ func (t *topic) give(m command.Message, push []byte) (clients int) {
 	return clients
 }
 
-// pushOf returns a push of strings.
+// encodePush encodes parts as a RESP3 push of bulk strings.
 func pushOf(parts ...[]byte) []byte {
 	size := 8
 	for _, p := range parts {
@@ -211,7 +212,7 @@ func pushOf(parts ...[]byte) []byte {
 	return r.Buf
 }
 
-// names returns the topics of a kind that match a pattern; nil: all.
+// names returns the topics of a kind that match pattern, or all of them if pattern is nil.
 func (s *subscriptions) names(how listening, pattern []byte) (names [][]byte) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -223,7 +224,7 @@ func (s *subscriptions) names(how listening, pattern []byte) (names [][]byte) {
 	return names
 }
 
-// clientsOf returns how many clients have subscribed to a topic.
+// subscriberCount returns the number of clients subscribed to a topic.
 func (s *subscriptions) clientsOf(how listening, name []byte) int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -239,7 +240,7 @@ func (s *subscriptions) number(how listening) int {
 	return len(s.topics[how])
 }
 
-// mayKeep tells whether a client may still hear all that it has subscribed to.
+// mayKeep reports whether user is permitted all of the client's subscriptions.
 func (s *subscriptions) mayKeep(c *conn, user *access.User) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

@@ -13,8 +13,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// infoDiffers are the commands about which COMMAND INFO says something else than
-// Redis 7.0 does, because 7.2 does so too or because the command is another one here.
+// infoDiffers lists the commands whose COMMAND INFO differs from Redis 7.0, either because Redis 7.2 changed it or
+// because the command behaves differently in ringkv.
 var infoDiffers = map[string]string{
 	"delifeq":           unknownTo70,
 	"script|show":       unknownTo70,
@@ -80,13 +80,13 @@ var infoDiffers = map[string]string{
 }
 
 const (
-	// unknownTo70 is why nothing can be compared.
+	// unknownTo70 marks commands that Redis 7.0 lacks.
 	unknownTo70 = "is not there"
 	inScripts   = "may be used by scripts"
 	notKeys     = "has channels, which only COMMAND INFO takes for keys"
 )
 
-// TestTheTableIsThatOfRedis compares what COMMAND INFO knows.
+// TestCommandTableMatchesRedis compares the command table with COMMAND INFO from Redis.
 func TestTheTableIsThatOfRedis(t *testing.T) {
 	c := redis.NewClient(&redis.Options{Addr: startRedis(t), Protocol: 2})
 	defer c.Close()
@@ -108,7 +108,7 @@ func TestTheTableIsThatOfRedis(t *testing.T) {
 			spec := pairs(theirs[8].([]any)[i])
 			require.Equal(t, words(k.Flags.Names()), spec["flags"], s.FullName)
 			notes, _ := spec["notes"].(string)
-			if s.Group != "scripting" { // nothing is said there of what nobody can know
+			if s.Group != "scripting" { // ringkv's notes omit the keys that a script may access
 				require.Equal(t, notes, k.Notes, s.FullName)
 			}
 			search, find := pairs(spec["begin_search"]), pairs(spec["find_keys"])
@@ -140,7 +140,7 @@ func words(in []string) []any {
 	return out
 }
 
-// pairs is a map in version 2 of the protocol.
+// pairs converts a RESP2 list of keys and values to a map.
 func pairs(list any) map[string]any {
 	out := map[string]any{}
 	for l := list.([]any); len(l) > 0; l = l[2:] {

@@ -9,21 +9,20 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tracking"
 )
 
-// tracked is what CLIENT TRACKING has set on a connection. It belongs to the driver, but for isBroken.
+// trackingState is a connection's CLIENT TRACKING state. It is owned by the driver, except for redirectBroken.
 type tracked struct {
 	conn     *conn
 	client   *tracking.Client
-	prefixes []string // with broadcast
-	// redirect is the number of the connection that is told; 0: this one.
+	prefixes []string // for broadcast mode
+	// redirect is the ID of the client that receives invalidations, or 0 for this client.
 	redirect                          uint64
 	broadcast, optIn, optOut, isQuiet bool
-	// given: CLIENT CACHING was sent for what comes next.
+	// cachingSet records that CLIENT CACHING was sent for the next command.
 	given    bool
-	isBroken atomic.Bool // nobody has that number any more
+	isBroken atomic.Bool // the redirect target has disconnected
 }
 
-// trackedBy returns what a server needs to track for its clients; nil if the backend cannot tell who
-// changes what.
+// newTracker returns a tracker for b, or nil if b cannot report changes to keys.
 func trackedBy(b Backend) *tracking.Tracker {
 	if source, ok := b.(tracking.Source); ok {
 		return tracking.New(source)
@@ -31,7 +30,7 @@ func trackedBy(b Backend) *tracking.Tracker {
 	return nil
 }
 
-// tracks returns how much is remembered of what clients have read.
+// trackingCounts returns the size of the tracking table.
 func (s *Server) tracks() (c tracking.Counts) {
 	if s.tracker != nil {
 		c = s.tracker.Counts()
@@ -39,7 +38,7 @@ func (s *Server) tracks() (c tracking.Counts) {
 	return c
 }
 
-// track has a call for the backend remembered, if the client may keep what it reads.
+// track registers a backend call with the tracker if the client may cache its result or must be notified of its writes.
 func (t *tracked) track(call *command.Call) {
 	var keys [][]byte
 	undeclared := false
@@ -58,11 +57,11 @@ func (t *tracked) track(call *command.Call) {
 			w.Clear()
 		}
 		call.Witness = w
-		call.ReadAny = false // what is behind could have been told already
+		call.ReadAny = false // a stale replica could return a value whose invalidation was already sent
 	}
 }
 
-// deletesAll tells whether a command is FLUSHALL or FLUSHDB.
+// deletesAll reports whether a command is FLUSHALL or FLUSHDB.
 func deletesAll(spec *command.Spec, args [][]byte) bool {
 	if !spec.IsWrite() {
 		return false
@@ -71,8 +70,8 @@ func deletesAll(spec *command.Spec, args [][]byte) bool {
 	return asked != nil && (asked.FullName == "flushall" || asked.FullName == "flushdb")
 }
 
-// keysChanged returns the keys that a command changes, if the client wants to hear of that. Scripts and transactions are
-// none: a client hears of their changes a moment later, as of those of others.
+// keysChanged returns the keys that a command modifies, if the client wants invalidations for its own writes. It
+// excludes scripts and transactions, whose invalidations arrive slightly later, like those for other clients' writes.
 func (t *tracked) keysChanged(spec *command.Spec, args [][]byte) (keys [][]byte) {
 	if t.isQuiet || t.broadcast || !spec.IsWrite() || spec.Program != nil || strings.HasPrefix(spec.Name, "ringkv.run") {
 		return nil
@@ -85,8 +84,7 @@ func (t *tracked) keysChanged(spec *command.Spec, args [][]byte) (keys [][]byte)
 	return keys
 }
 
-// keysRead appends the keys that a command reads, or that commands inside of it do. Nobody knows which
-// of its keys a script reads, so it counts as reading all.
+// keysRead appends the keys that a command or its nested commands read. A script is assumed to read all of its keys.
 func keysRead(keys [][]byte, spec *command.Spec, args [][]byte) [][]byte {
 	if spec.Program != nil {
 		commands, ok := spec.Program(args)
@@ -107,24 +105,24 @@ func keysRead(keys [][]byte, spec *command.Spec, args [][]byte) [][]byte {
 	return keys
 }
 
-// endTracked is called when the reply to a call is behind all that the client has been sent.
+// endTracked finishes tracking a call. It is called once the reply's position in the output is fixed.
 func endTracked(call *command.Call) {
 	if w, ok := call.Witness.(*tracking.Call); ok {
 		w.End(call.Out.IsError())
 	}
 }
 
-// passed notes that a command is on its way: CLIENT CACHING is about one command or transaction.
+// afterCommand clears CLIENT CACHING, which applies to a single command or transaction.
 func (t *tracked) passed(spec *command.Spec) {
 	if t.conn.multi == nil && (spec == nil || !strings.HasPrefix(spec.FullName, "client|")) {
 		t.given = false
 	}
 }
 
-// invalidationChannel is where clients that speak RESP2 are told, on another connection than their own.
+// invalidationChannel is the channel on which RESP2 clients receive invalidations, over a separate connection.
 const invalidationChannel = "__redis__:invalidate"
 
-// tell has the client forget keys; nil: all. Any goroutine may call it.
+// invalidate sends an invalidation for keys, or for all keys if keys is nil. Any goroutine may call it.
 func (t *tracked) tell(keys []string) {
 	if t.broadcast && keys != nil {
 		if keys = t.conn.knowable(keys); len(keys) == 0 {
@@ -157,7 +155,7 @@ func (t *tracked) tell(keys []string) {
 		r.BulkString("message")
 		r.BulkString(invalidationChannel)
 	default:
-		return // it could not tell the message from a reply
+		return // a RESP2 client could not distinguish the message from a reply
 	}
 	if keys == nil {
 		r.Null()
@@ -170,7 +168,7 @@ func (t *tracked) tell(keys []string) {
 	to.push(r.Buf)
 }
 
-// speaks returns the protocol version. Any goroutine may call it.
+// protocolVersion returns the client's RESP version. Any goroutine may call it.
 func (c *conn) speaks() uint8 {
 	c.mu.Lock()
 	defer c.mu.Unlock()

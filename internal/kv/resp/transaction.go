@@ -12,23 +12,24 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// transaction is what a client has queued since MULTI. What concerns keys becomes
-// one command of one partition; what concerns the connection is executed beside
-// it, when that command's reply is there, and the replies are put in order.
+// transaction holds the commands queued since MULTI. The keyed commands are combined into one backend command.
+// Connection-scoped commands run locally when its reply arrives, and all replies are merged in queue order.
 type transaction struct {
 	queue []queued
 	keyed command.Transaction
 	bytes int
-	// overhead is the memory that the commands take besides their bytes; overBudget, if set, is why they were dropped.
+	// overhead is the memory that the commands use beyond their bytes. overBudget is set if they were dropped for lack
+	// of memory.
 	overhead   int64
 	overBudget error
-	// proto is the protocol version that holds after the commands so far, database that of the next one.
+	// proto and database are the protocol version and the database in effect after the commands queued so far.
 	proto    uint8
 	database int
-	// refused: a command was refused, so EXEC will be, too; why, if that was not said yet.
+	// aborted is set if a command was rejected, which makes EXEC fail. abortReason is the error, if the client has not
+	// seen it yet.
 	refused bool
 	why     string
-	// user is whose rights the commands were checked by.
+	// user is the user against which the commands were authorized.
 	user *access.User
 	// unsent are the indexes in queue of the PUBLISH commands since the last script that may publish. hidden are the indexes in keyed
 	// of the scripts that stand in for such commands; see publishBefore.
@@ -38,7 +39,7 @@ type transaction struct {
 // queued is a command of a transaction.
 type queued struct {
 	spec *command.Spec
-	args [][]byte // nil if it is in the keyed part
+	args [][]byte // nil if the command is in transaction.keyed
 	sent bool     // a PUBLISH whose message a script sends
 }
 
@@ -47,23 +48,23 @@ var (
 	watchSpec = catalog.Commands.Lookup([]byte("watch"))
 	watchRead = catalog.Commands.Lookup([]byte("ringkv.watch"))
 
-	// immediate are the commands that are not queued.
+	// immediate lists the commands that execute immediately inside MULTI.
 	immediate = map[string]bool{
 		"multi": true, "exec": true, "discard": true, "watch": true, "quit": true, "reset": true, "post": true, "host:": true,
 	}
 )
 
-// step is a command of the server that asks the backend something: the call has
-// its group for itself, and the answer is made from the backend's.
+// step is a server command that needs one backend call. The call forms a group of its own, and done derives the reply
+// from the backend's.
 type step struct {
-	spec *command.Spec // as the client named it
+	spec *command.Spec // the command that the client sent
 	done func(r *command.Reply)
-	// forbidden, if set, checks once more whether the client may do it, and makes the refusal.
+	// forbidden, if set, rechecks permissions. It sets conn.rejection when it returns true.
 	forbidden func() bool
 }
 
-// refuseTransaction makes EXEC fail, because the client has just been told that a
-// command is not queued. If that command is EXEC, it is all over now.
+// abortTransaction makes EXEC fail after a command was rejected. If the rejected command is EXEC itself, the
+// transaction is discarded immediately.
 func (c *conn) refuseTransaction(args [][]byte) {
 	if is(args[0], "EXEC") && (c.multi != nil || len(args) > 1 && c.user != nil) {
 		c.endTransaction()
@@ -75,7 +76,7 @@ func (c *conn) refuseTransaction(args [][]byte) {
 	}
 }
 
-// queue makes a command part of the transaction.
+// queue adds a command to the transaction.
 func (c *conn) queue(spec *command.Spec, args [][]byte, r *command.Reply) {
 	t := c.multi
 	if spec.Flags&command.NoMulti != 0 {
@@ -134,8 +135,8 @@ func (c *conn) queue(spec *command.Spec, args [][]byte, r *command.Reply) {
 	r.Simple("QUEUED")
 }
 
-// canQueue tells whether a command may be part of a transaction. On the port for cluster mode one that is about all keys may
-// not, and one that tells names only for users who may read all.
+// canQueue reports whether a command is allowed in a transaction. Commands on all keys are not allowed on the cluster
+// port, and keyListingCommands are allowed only for unrestricted users.
 func (c *conn) canQueue(spec *command.Spec) bool {
 	return spec.Scope == command.Connection || spec.FitsTransaction() || !c.port.cluster && (c.free || !slices.Contains(namingCommands, spec))
 }
@@ -161,7 +162,7 @@ func discard(c *conn, _ [][]byte, r *command.Reply) {
 	r.OK()
 }
 
-// endTransaction forgets what was queued and watched, and returns the former.
+// endTransaction clears the transaction and the watched keys, and returns the transaction.
 func (c *conn) endTransaction() *transaction {
 	t := c.multi
 	c.multi, c.watched = nil, nil
@@ -170,7 +171,7 @@ func (c *conn) endTransaction() *transaction {
 	return t
 }
 
-// notQueueing is the number of queued commands outside of a transaction.
+// notQueueing is the value of conn.queued outside a transaction.
 const notQueueing = -1
 
 // UNWATCH
@@ -179,12 +180,12 @@ func unwatch(c *conn, _ [][]byte, r *command.Reply) {
 	r.OK()
 }
 
-// WATCH key [key ...], where no backend is needed to answer it
+// WATCH key [key ...] inside MULTI. beginWatch handles all other cases.
 func watchRefused(_ *conn, _ [][]byte, r *command.Reply) {
 	r.Error("ERR WATCH inside MULTI is not allowed")
 }
 
-// EXEC, where no backend is needed to answer it
+// EXEC, when it needs no backend call.
 func execHere(c *conn, _ [][]byte, r *command.Reply) {
 	if c.multi == nil {
 		r.Error("ERR EXEC without MULTI")
@@ -202,8 +203,7 @@ func execHere(c *conn, _ [][]byte, r *command.Reply) {
 	c.finishTransaction(t, nil, r)
 }
 
-// beginStep makes WATCH or EXEC a call for the backend, if that is needed to answer
-// it. It tells whether it did.
+// beginStep starts a backend call for WATCH or EXEC if one is needed, and reports whether it did.
 func (c *conn) beginStep(spec *command.Spec, args [][]byte) bool {
 	if t := c.multi; spec == execSpec && t != nil && t.user != c.user && c.forbids(t) {
 		t.refused, t.why = true, strings.TrimSpace(string(c.refusal.Buf[1:]))
@@ -229,8 +229,8 @@ func (c *conn) submitStep(spec *command.Spec, args [][]byte, s step) {
 	c.introduce(call)
 }
 
-// beginWatch asks for the state of keys. Those that cluster clients watch must lie in one slot: an earlier
-// one goes with them.
+// beginWatch fetches the current state of the keys. A cluster client's watched keys must share a slot, so a previously
+// watched key is included for that check.
 func (c *conn) beginWatch(args [][]byte) {
 	ask := append([][]byte{[]byte(watchRead.Name)}, args[1:]...)
 	if len(c.watched) > 0 {
@@ -249,7 +249,7 @@ func (c *conn) beginWatch(args [][]byte) {
 	}, forbidden: func() bool { return c.mayNot(watchSpec, args) }})
 }
 
-// watch remembers a key, unless it is watched already.
+// watch adds a key to the watched keys unless it is already there.
 func (c *conn) watch(w command.Watched) {
 	for _, o := range c.watched {
 		if bytes.Equal(o.Key, w.Key) {
@@ -277,19 +277,19 @@ func (c *conn) beginExec() {
 	}, forbidden: func() bool { return c.forbids(t) }})
 }
 
-// executed makes the reply of EXEC from those of the keyed commands.
+// buildExecReply builds the EXEC reply from the replies to the keyed commands.
 func (c *conn) executed(t *transaction, keyed [][]byte, proto uint8, r *command.Reply) {
 	if len(keyed) == len(t.queue) {
 		c.countQueued(t, keyed)
-		return // it is the reply already
+		return // r is already the complete reply
 	}
 	out := command.Reply{Buf: make([]byte, 0, len(r.Buf)+replySlack), Proto: proto}
 	c.finishTransaction(t, keyed, &out)
 	r.Take(out.Buf)
 }
 
-// finishTransaction executes what concerns the connection and adds the reply of
-// EXEC, in which the replies of the keyed commands take their places.
+// finishTransaction executes the connection-scoped commands and appends the EXEC reply, merging in the replies to the
+// keyed commands.
 func (c *conn) finishTransaction(t *transaction, keyed [][]byte, r *command.Reply) {
 	c.countQueued(t, keyed)
 	r.Array(len(t.queue))
@@ -328,8 +328,8 @@ func (c *conn) countQueued(t *transaction, keyed [][]byte) {
 	run.end()
 }
 
-// forbids tells whether the client may not execute a command of a transaction any more, and makes
-// the refusal: none of it is executed then.
+// deniesTransaction reports whether the client has lost permission for any queued command, and if so sets c.rejection.
+// None of the commands is executed in that case.
 func (c *conn) forbids(t *transaction) bool {
 	if c.free {
 		return false

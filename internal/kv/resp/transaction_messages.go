@@ -7,8 +7,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/types/scripts"
 )
 
-// EXEC runs the commands about keys first, and PUBLISH afterwards. A script's messages would overtake a PUBLISH
-// queued before it, so such a PUBLISH becomes a script with the same keys. At its own place in the queue it only counts subscribers.
+// EXEC runs the keyed commands first and PUBLISH afterwards. A script's messages would overtake a PUBLISH queued before
+// it, so such a PUBLISH is converted into a script with the same keys. At its original position in the queue it only
+// counts subscribers.
 
 // publishBefore moves the messages of the queued PUBLISH commands ahead of a script that is about to be queued.
 func (c *conn) publishBefore(spec *command.Spec, args [][]byte) {
@@ -28,7 +29,7 @@ func (c *conn) publishBefore(spec *command.Spec, args [][]byte) {
 	t.unsent = nil
 }
 
-// withoutHidden removes the replies of those scripts from the replies of the keyed commands.
+// withoutHidden removes the replies of the scripts that publishBefore added.
 func (t *transaction) withoutHidden(replies [][]byte) [][]byte {
 	for _, i := range slices.Backward(t.hidden) {
 		replies = slices.Delete(replies, i, i+1)
@@ -36,7 +37,7 @@ func (t *transaction) withoutHidden(replies [][]byte) [][]byte {
 	return replies
 }
 
-// countReceivers answers a PUBLISH that a script has sent, with the number of subscribers that its channel has.
+// countReceivers replies to a PUBLISH that a script has sent, with the number of subscribers to its channel.
 func (c *conn) countReceivers(q queued, r *command.Reply) {
 	s, question := c.server, [][]byte{[]byte("receivers"), q.args[1]}
 	if q.spec.Channels.Sharded {

@@ -144,7 +144,7 @@ func TestATransactionMayNotGrowWithoutBound(t *testing.T) {
 	c.do("GET k", "$-1\r\n")
 }
 
-// failing answers the calls of one command with an error.
+// failingBackend fails the calls of one command with an error.
 type failing struct {
 	*fake
 	name, message string
@@ -211,7 +211,7 @@ func TestTransactionsAreCountedWithTheirCommands(t *testing.T) {
 	require.NotContains(t, all, "ringkv.exec")
 }
 
-// Two clients do the same at a server of ours and at Redis, in the same order.
+// Two clients send the same commands to ringkv and to Redis, in the same order.
 func TestTransactionsDoWhatTheyDoInRedis(t *testing.T) {
 	redisAddress := startRedis(t)
 	_, address := start(t, newFake(), Options{})

@@ -11,9 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestWhatIsNotSupportedGetsTheErrorForUnknownCommands asks for every command that a
-// real Redis has and the table has not, and looks whether the page of commands says
-// why.
+// Every Redis command that is missing from the command table gets the unknown command error and is mentioned in
+// docs/use/commands.md.
 func TestWhatIsNotSupportedGetsTheErrorForUnknownCommands(t *testing.T) {
 	theirs := redis.NewClient(&redis.Options{Addr: startRedis(t)})
 	defer theirs.Close()

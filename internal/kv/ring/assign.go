@@ -1,29 +1,25 @@
 package ring
 
-// DefaultLoadBound is how far above its share of the copies a node may be: 15 %.
+// DefaultLoadBound is how far a node may exceed its fair share of the replicas: 15%.
 const DefaultLoadBound = 0.15
 
-// AssignInput is what a placement depends on.
+// AssignInput is the input of Assign.
 type AssignInput struct {
-	// Previous names, by partition, the nodes that hold a copy now; the first
-	// is the leader. Copies beyond ReplicationFactor are fine: Assign keeps
-	// those that suit it best, so a copy under way may be named too. May be nil
-	// or shorter than Partitions. Names that are no members are copies to be
-	// made anew.
+	// Previous lists, by partition, the nodes that currently hold a replica, leader first. It may list more than
+	// ReplicationFactor, such as a replica that is still being added; Assign keeps those that fit best. It may be nil
+	// or shorter than Partitions. Replicas on nodes that are not members must be recreated.
 	Previous [][]string
 	Members  []Member
-	// VirtualNodes by member of weight one.
+	// VirtualNodes is the number of virtual nodes of a member with weight 1.
 	VirtualNodes int
-	// Partitions is a power of two from 1 to Slots: so many, each with as many neighbouring slots.
+	// Partitions is the number of partitions, a power of two from 1 to Slots. Each has an equal range of slots.
 	Partitions int
-	// Ranges are the slots of each partition instead, if they are not even. The load counts copies, whatever
-	// their size: a partition is split when it is larger than others.
+	// Ranges, if set, overrides Partitions with the slot range of each partition. Load is measured in replicas
+	// regardless of their size, because a partition that outgrows the others is split.
 	Ranges []Range
-	// ReplicationFactor is the wanted number of copies; with fewer members,
-	// every member holds one.
+	// ReplicationFactor is the desired number of replicas per partition. With fewer members, every member holds one.
 	ReplicationFactor int
-	// LoadBound is how far a node may be above its share; 0 means
-	// DefaultLoadBound.
+	// LoadBound is the fraction by which a node may exceed its share; 0 means DefaultLoadBound.
 	LoadBound float64
 }
 
@@ -38,16 +34,14 @@ func (in *AssignInput) ranges() []Range {
 	return out
 }
 
-// Assignment names the nodes of each partition, by partition. The first is the
-// preferred leader.
+// Assignment lists the nodes of each partition, with the preferred leader first.
 type Assignment [][]string
 
-// Assign places ReplicationFactor copies of every partition. It is
-// deterministic and does not depend on the order of Members. It returns an
-// assignment of empty lists when there are no members.
+// Assign places ReplicationFactor replicas of every partition. It is deterministic and does not depend on the order of
+// Members. With no members, it returns an empty list for each partition.
 //
-// It keeps what Previous has, as far as zones and load allow, and moves the
-// fewest copies that make both right.
+// It keeps the replicas in Previous as far as the zone and load constraints allow, and moves as few as possible to
+// satisfy both.
 func Assign(in AssignInput) Assignment {
 	out := make(Assignment, len(in.ranges()))
 	r := New(in.Members, in.VirtualNodes)
@@ -72,8 +66,7 @@ func Assign(in AssignInput) Assignment {
 	return out
 }
 
-// Moves returns how many copies of next are not in previous: how many copies
-// have to be made to get from one to the other.
+// Moves returns the number of replicas that must be created to get from previous to next.
 func Moves(previous, next [][]string) int {
 	moves := 0
 	for p := range next {

@@ -24,7 +24,7 @@ func loads(a Assignment) map[string]int {
 	return out
 }
 
-// requireValid checks what holds for every assignment: RF distinct members each.
+// requireValid checks that every partition is assigned to rf distinct members.
 func requireValid(t testing.TB, a Assignment, list []Member, partitions, rf int) {
 	t.Helper()
 	require.Len(t, a, partitions)
@@ -37,9 +37,8 @@ func requireValid(t testing.TB, a Assignment, list []Member, partitions, rf int)
 	}
 }
 
-// requireSpread checks that the copies of each partition are spread over zones
-// as evenly as the zones' node counts allow: no copy could go to a zone that
-// has two fewer.
+// requireSpread checks that each partition's replicas are spread across zones as evenly as the zones' sizes allow: no
+// replica could move to a zone that has two fewer.
 func requireSpread(t testing.TB, a Assignment, list []Member) {
 	t.Helper()
 	zoneOf, size := map[string]string{}, map[string]int{}
@@ -77,7 +76,7 @@ func TestNoNodeHoldsMoreThanItsBoundOfCopies(t *testing.T) {
 				a := assign(nil, list, partitions, rf)
 				requireValid(t, a, list, partitions, rf)
 				requireBalanced(t, a, list, partitions, rf)
-				if float64(partitions*rf)/float64(nodes) > 1/0.15 { // below, whole copies are coarser than 15 %
+				if float64(partitions*rf)/float64(nodes) > 1/0.15 { // with a smaller share, one replica is more than 15%
 					average := float64(partitions*rf) / float64(nodes)
 					for n, load := range loads(a) {
 						require.LessOrEqual(t, float64(load), 1.15*average, n)
@@ -115,10 +114,10 @@ func TestNoNodeHoldsMoreThanItsBoundOfRealKeys(t *testing.T) {
 func TestZonesAreSpreadAsEvenlyAsTheyCan(t *testing.T) {
 	for _, zones := range [][]string{
 		{"a", "b", "c"},           // one each
-		{"a", "b"},                // fewer zones than copies
+		{"a", "b"},                // fewer zones than replicas
 		{"a", "a", "b", "c"},      // uneven
 		{"a", "a", "a", "b"},      // two, uneven
-		{"a", "b", "c", "d", "e"}, // more than copies
+		{"a", "b", "c", "d", "e"}, // more zones than replicas
 	} {
 		for nodes := 3; nodes <= 12; nodes++ {
 			for rf := 1; rf <= 5; rf++ {
@@ -156,7 +155,7 @@ func TestWhoHoldsWhatDoesNotDependOnWhoLeads(t *testing.T) {
 	list := members(6, "a", "b", "c")
 	for range 50 {
 		previous := assign(nil, list[:3+rnd.IntN(4)], 32, 3)
-		for p := range previous { // some copies under way, at random
+		for p := range previous { // add some random in-flight replicas
 			if rnd.IntN(3) == 0 {
 				previous[p] = append(previous[p], list[rnd.IntN(6)].ID)
 			}
@@ -181,8 +180,8 @@ func TestAssignKeepsWhatIsRight(t *testing.T) {
 	}
 }
 
-// TestMovementIsMinimal is invariant I5 for single events from a settled ring:
-// never more than 5 % above the least that any placement could do.
+// TestMovementIsMinimal checks invariant I5 for a single change to a balanced ring: movement is at most 5% above the
+// theoretical minimum.
 func TestMovementIsMinimal(t *testing.T) {
 	for partitions, stride := range map[int]int{64: 1, 256: 4} {
 		for from := 3; from <= 16; from += stride {
@@ -223,7 +222,7 @@ func TestMovementStaysMinimalOverSequencesOfChanges(t *testing.T) {
 				list = slices.Delete(slices.Clone(list), i, i+1)
 			case k == 1:
 				rf = 1 + rnd.IntN(3)
-			case k == 2: // a member replaced
+			case k == 2: // replace a member
 				list = slices.Clone(list)
 				list[rnd.IntN(len(list))].ID = fmt.Sprintf("r%d", next)
 				next++
@@ -240,9 +239,8 @@ func TestMovementStaysMinimalOverSequencesOfChanges(t *testing.T) {
 	}
 }
 
-// requireMinimal compares the moves with a bound that holds for any algorithm:
-// copies that are missing must be made, and members that have less than their
-// share must get it.
+// requireMinimal compares the number of moves with a lower bound that holds for any algorithm: missing replicas must be
+// created, and members below their share must reach it.
 func requireMinimal(t testing.TB, before, after Assignment, list []Member, partitions, rf int) {
 	t.Helper()
 	isMember := map[string]bool{}
@@ -273,8 +271,7 @@ func TestHalfDoneMovesAreFinishedAndNotRedone(t *testing.T) {
 	before := assign(nil, members(3), 64, 3)
 	list := members(5)
 	total := Moves(before, assign(before, list, 64, 3))
-	// Each round does one random move of the newest plan, as a coordinator does
-	// that plans again after every step.
+	// Each round executes one random move of the latest plan, like a coordinator that replans after every step.
 	now, done := before, 0
 	for {
 		want := assign(now, list, 64, 3)

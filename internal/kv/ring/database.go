@@ -5,23 +5,23 @@ import (
 	"strings"
 )
 
-// Databases is how many there are, numbered from 0.
+// Databases is the number of databases. They are numbered from 0.
 const Databases = 16
 
-// Layout says which databases are whole: all keys of such a one lie in one slot. Those of any other are spread over all
-// slots. It is fixed for the life of a cluster.
+// Layout determines which databases are single-partition ("whole"), with all their keys in one slot. The keys of any
+// other database are spread over all slots. A cluster's layout never changes.
 type Layout string
 
 // The layouts.
 const (
-	Spread Layout = ""      // database 0 is spread, all others are whole
-	Whole  Layout = "Whole" // all databases are whole
+	Spread Layout = ""      // database 0 is spread; all others are single-partition
+	Whole  Layout = "Whole" // all databases are single-partition
 )
 
-// IsKnown tells whether this build knows the layout.
+// IsKnown reports whether this version supports the layout.
 func (l Layout) IsKnown() bool { return l == Spread || l == Whole }
 
-// String returns what people call the layout.
+// String returns the layout's user-facing name.
 func (l Layout) String() string {
 	if l == Spread {
 		return "Spread"
@@ -29,7 +29,7 @@ func (l Layout) String() string {
 	return string(l)
 }
 
-// Set takes what a person calls the layout, as the value of a flag.
+// Set parses a layout's user-facing name. It implements flag.Value.
 func (l *Layout) Set(text string) error {
 	for _, known := range []Layout{Spread, Whole} {
 		if strings.EqualFold(text, known.String()) {
@@ -40,18 +40,18 @@ func (l *Layout) Set(text string) error {
 	return errors.New("must be Spread or Whole")
 }
 
-// Type is that of the value of a flag.
+// Type returns the type name shown in a flag's help.
 func (l *Layout) Type() string { return "string" }
 
-// IsWhole tells whether a database is whole.
+// IsWhole reports whether a database is single-partition.
 func (l Layout) IsWhole(database int) bool { return database > 0 || l == Whole }
 
-// A key of a spread database is stored under its own name. That of a whole one has this before it, and the
-// number of the database, so that all that is about keys knows nothing of databases. No key has such a name by
-// accident.
+// databasePrefix and the database number are prepended to the keys of single-partition databases, so that code that
+// handles keys need not know about databases. Keys of a spread database are stored without a prefix. The prefix is
+// unlikely to occur in a key by accident.
 const mark = "\x00\x9d\xe1kv\x07"
 
-// Stored appends the name under which a key of a database is stored.
+// AppendStoredKey appends the stored name of a database's key to dst.
 func (l Layout) Stored(dst []byte, database int, key []byte) []byte {
 	if l.IsWhole(database) {
 		dst = append(append(dst, mark...), byte(database))
@@ -59,7 +59,7 @@ func (l Layout) Stored(dst []byte, database int, key []byte) []byte {
 	return append(dst, key...)
 }
 
-// Home returns the slot where the keys of database 0 lie whose own names have a slot.
+// DefaultDatabaseSlot returns the slot that stores the keys of database 0 whose names hash to the given slot.
 func (l Layout) Home(slot uint16) uint16 {
 	if l == Whole {
 		return home(0)
@@ -67,11 +67,11 @@ func (l Layout) Home(slot uint16) uint16 {
 	return slot
 }
 
-// Anchor returns the name that stands for a database: that of an empty key, marked for a spread one, too. It lies where
-// all keys of a whole one do.
+// Anchor returns the stored name that represents a database: the prefixed empty key, even if the database is spread. It
+// maps to the slot that holds all keys of a single-partition database.
 func Anchor(database int) []byte { return append([]byte(mark), byte(database)) }
 
-// Named returns the database of a stored key, and the key's name there.
+// ParseStoredKey splits a stored key into its database and its name in that database.
 func Named(stored []byte) (database int, key []byte) {
 	if !IsMarked(stored) {
 		return 0, stored
@@ -79,7 +79,7 @@ func Named(stored []byte) (database int, key []byte) {
 	return int(stored[len(mark)]), stored[len(mark)+1:]
 }
 
-// Prefix returns what stands before a key's name where it is stored: the same for all keys of a database.
+// Prefix returns the database prefix of a stored key, which is the same for all keys of a database.
 func Prefix(stored []byte) []byte {
 	_, name := Named(stored)
 	return stored[:len(stored)-len(name)]
@@ -93,30 +93,31 @@ func Database(stored []byte) int {
 	return int(stored[len(mark)])
 }
 
-// IsMarked tells whether a name begins as those do that keys of whole databases are stored under.
-// No client may name a key so.
+// HasDatabasePrefix reports whether a name starts with the prefix of single-partition databases. Clients must not use
+// such names as keys.
 func IsMarked(name []byte) bool {
 	return len(name) > len(mark) && name[0] == mark[0] && string(name[:len(mark)]) == mark
 }
 
-// IsWhole tells whether a stored name is that of a key in a whole database: all keys of such a one lie in one slot.
+// IsWhole reports whether a stored key belongs to a single-partition database.
 func IsWhole(stored []byte) bool { return IsMarked(stored) }
 
-// home returns the slot in which all keys of a whole database lie.
+// databaseSlot returns the slot that holds all keys of a single-partition database.
 func home(database int) uint16 { return uint16(database % Databases * (Slots / Databases)) }
 
-// everything stands where others have the number of a database.
+// wholePartitionTag takes the place of the database number in a WholePartitionKey.
 const everything = 0xff
 
-// Everything returns the name that stands for all that the partition of a slot has, if it was split so often.
+// WholePartitionKey returns the pseudo-key that represents all keys of the partition that owns slot, after the given
+// number of splits of that partition.
 func Everything(slot uint16, splits int) []byte {
 	return append([]byte(mark), everything, byte(slot>>8), byte(slot), byte(splits))
 }
 
-// SplitsOf returns how often the partition was split that a name of Everything is about.
+// SplitsOf returns the number of splits encoded in a WholePartitionKey.
 func SplitsOf(name []byte) int { return int(name[len(mark)+3]) }
 
-// IsEverything tells whether a name is one of Everything.
+// IsWholePartitionKey reports whether name was returned by WholePartitionKey.
 func IsEverything(name []byte) bool {
 	return len(name) == len(mark)+4 && name[len(mark)] == everything && IsMarked(name)
 }

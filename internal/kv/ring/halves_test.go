@@ -14,7 +14,7 @@ func TestHalvesStayAndNewNodesGetTheirShareOfThem(t *testing.T) {
 	for p := range 16 {
 		ranges[p], ranges[16+p] = Range{p * 1024, (p + 1) * 1024}.Halves()
 	}
-	halves := append(slices.Clone(before), before...) // a new partition begins where its parent is
+	halves := append(slices.Clone(before), before...) // a child partition starts on its parent's nodes
 	in := AssignInput{Previous: halves, Members: list, VirtualNodes: 128, Ranges: ranges, ReplicationFactor: 3}
 	require.Zero(t, Moves(halves, Assign(in)))
 

@@ -2,14 +2,12 @@ package ring
 
 import "slices"
 
-// Leaders chooses the node that should lead each partition from those that hold
-// it, evenly, and leaves a leader where it is (current, by partition; empty for
-// none) unless the balance says otherwise: no node leads more than the average
-// rounded up, and none less than the average rounded down if it holds enough.
+// Leaders chooses a leader for each partition from the nodes that hold it. It keeps the current leaders (by partition;
+// empty for none) except where balance requires a change: no node leads more partitions than the average rounded up,
+// and none leads fewer than the average rounded down if it holds enough replicas.
 //
-// eligible says which nodes may lead; nil means all. A partition without an
-// eligible node gets the empty string. The average is taken over the eligible
-// nodes that hold anything.
+// eligible reports whether a node may lead; nil means that all may. A partition without an eligible node gets the empty
+// string. The average is taken over the eligible nodes that hold at least one replica.
 func Leaders(holders [][]string, current []string, eligible func(node string) bool) []string {
 	b := newLeaderBalance(holders, eligible)
 	for p := range holders {
@@ -43,13 +41,13 @@ func Leaders(holders [][]string, current []string, eligible func(node string) bo
 
 type leaderBalance struct {
 	nodes   []string       // sorted
-	at      map[string]int // their indexes
-	holders [][]int        // by partition, eligible ones only
+	at      map[string]int // index of each node in nodes
+	holders [][]int        // by partition: the eligible nodes that hold it
 	leader  []int          // by partition; -1 for none
-	leads   [][]int        // by node: partitions
-	holds   [][]int        // by node: partitions
+	leads   [][]int        // by node: the partitions it leads
+	holds   [][]int        // by node: the partitions it holds
 
-	parent, via, queue []int // of pass, for their memory
+	parent, via, queue []int // scratch space for transferOne
 }
 
 func newLeaderBalance(holders [][]string, eligible func(string) bool) *leaderBalance {
@@ -96,8 +94,7 @@ func (b *leaderBalance) lead(p, n int) {
 	b.leads[n] = append(b.leads[n], p)
 }
 
-// level passes leaderships along the shortest chains until all are even or no
-// chain helps.
+// rebalance transfers leaderships along shortest paths until they are balanced or no path helps.
 func (b *leaderBalance) level() {
 	if len(b.nodes) == 0 {
 		return
@@ -128,15 +125,15 @@ func (b *leaderBalance) level() {
 	}
 }
 
-// pass takes one leadership from start (over) or brings it one, by a
-// breadth-first search for the nearest node that is not made worse by it.
+// transferOne moves one leadership away from start if over is set, and otherwise to it. It searches breadth-first for
+// the nearest node that can absorb the change, and reports whether it found one.
 func (b *leaderBalance) pass(start int, over bool, floor, ceil int) bool {
 	parent, via := b.parent, b.via
 	for n := range parent {
 		parent[n] = -1
 	}
 	parent[start] = start
-	queue := append(b.queue[:0], start) // every node comes once at most
+	queue := append(b.queue[:0], start) // each node is queued at most once
 	for i := 0; i < len(queue); i++ {
 		n := queue[i]
 		if n != start && (over && len(b.leads[n]) < ceil || !over && len(b.leads[n]) > floor) {
@@ -159,8 +156,8 @@ func (b *leaderBalance) pass(start int, over bool, floor, ceil int) bool {
 	return false
 }
 
-// neighbours calls fn with the nodes that could take a leadership from n (over)
-// or give one to it, and the partition.
+// neighbors calls fn for each node and partition for which the node could take the leadership from n if over is set, or
+// otherwise give it to n.
 func (b *leaderBalance) neighbours(n int, over bool, fn func(next, partition int)) {
 	if over {
 		for _, p := range b.leads[n] {

@@ -2,11 +2,10 @@ package ring
 
 import "slices"
 
-// level moves copies until no member is above its bound and none below the
-// floor of its share, as far as the zones allow it. Each round takes the member
-// that is furthest off and passes one copy along a chain of members, the chain
-// that makes the fewest new copies: the successive shortest paths of a minimum
-// cost flow, found by a breadth-first search with costs 0 and 1.
+// rebalance moves replicas until no member is above its bound or below the floor of its share, as far as the zone
+// constraints allow. Each round takes the most imbalanced member and shifts one replica along the chain of members that
+// creates the fewest new replicas. This is the successive shortest path algorithm for minimum-cost flow, using a 0-1
+// breadth-first search.
 func (pl *placer) level() {
 	stuck := make([]bool, len(pl.held))
 	for {
@@ -31,11 +30,11 @@ func (pl *placer) level() {
 	}
 }
 
-// hop is one copy of a partition going from one member to another.
+// hop moves a replica of a partition from one member to another.
 type hop struct{ partition, from, to int }
 
-// pass does the hops of a chain, all or none: a chain that uses one partition
-// twice can forbid its own end.
+// applyChain applies all hops of a chain or none, and reports which. A chain that uses a partition twice can invalidate
+// its own later hop.
 func (pl *placer) pass(chain []hop) bool {
 	for i, h := range chain {
 		if !pl.has[h.partition*len(pl.held)+h.from] || !pl.allowed(h) {
@@ -51,8 +50,7 @@ func (pl *placer) pass(chain []hop) bool {
 	return true
 }
 
-// allowed tells whether a copy can go from a member that has it to one that
-// has not, without breaking the spread of zones.
+// allowed reports whether a hop's target has no replica of the partition yet, and the hop preserves the zone spread.
 func (pl *placer) allowed(h hop) bool {
 	if pl.has[h.partition*len(pl.held)+h.to] {
 		return false
@@ -61,8 +59,8 @@ func (pl *placer) allowed(h hop) bool {
 	return from == to || pl.zoneCount(h.partition, from) > pl.low[from] && pl.zoneCount(h.partition, to) < pl.high[to]
 }
 
-// cost is 1 for a hop that takes a copy from where it was to where it was not;
-// a copy that has to be made anyway is made elsewhere for nothing.
+// cost returns 1 for a hop that moves an existing replica to a member that did not have one. Redirecting a replica that
+// must be created anyway costs nothing.
 func (pl *placer) cost(h hop) int {
 	n := len(pl.held)
 	if pl.had[h.partition*n+h.from] && !pl.had[h.partition*n+h.to] {
@@ -71,9 +69,8 @@ func (pl *placer) cost(h hop) int {
 	return 0
 }
 
-// chain finds the cheapest chain of hops that takes a copy away from start (out)
-// or brings one to it (!out), in an order in which they can be done. The other
-// end is a member that gets no worse by it.
+// findChain finds the cheapest chain of hops that moves a replica away from start if out is set, and otherwise to it.
+// The hops are in an order in which they can be applied. The chain ends at a member that can absorb the change.
 func (pl *placer) chain(start int, out bool) []hop {
 	if out {
 		if h := pl.direct(start); h != nil {
@@ -83,9 +80,9 @@ func (pl *placer) chain(start int, out bool) []hop {
 	return pl.search(start, out)
 }
 
-// direct finds the hop that search would, in a fraction of the time: thousands of copies go this way when a cluster
-// grows tenfold. It is to a member with the least surplus. It returns nil if there is none, or if a way that makes no
-// new copy might lead to one.
+// directHop is a fast path that finds the same single hop as search, to a member with the least surplus. It matters
+// when a cluster grows tenfold and thousands of replicas move this way. It returns nil if there is no such hop, or if a
+// zero-cost path might exist.
 func (pl *placer) direct(start int) *hop {
 	least := -1
 	for m := range pl.held {
@@ -110,7 +107,7 @@ func (pl *placer) direct(start int) *hop {
 	return nil
 }
 
-// closest returns the hop of the partition that prefers to the most, of those that can go there.
+// closest returns the allowed hop between two members whose partition most prefers the target.
 func (pl *placer) closest(from, to int) (best *hop) {
 	for _, p := range pl.held[from] {
 		if h := (hop{p, from, to}); pl.allowed(h) && (best == nil || pl.closer(h, *best)) {
@@ -120,7 +117,7 @@ func (pl *placer) closest(from, to int) (best *hop) {
 	return best
 }
 
-// search is chain for the general case.
+// search implements findChain for the general case.
 func (pl *placer) search(start int, out bool) []hop {
 	s := newSearch(len(pl.held), start)
 	end := -1
@@ -147,7 +144,7 @@ func (pl *placer) search(start int, out bool) []hop {
 	}
 	var chain []hop
 	for m := end; m != start; m = s.parent[m] {
-		chain = append(chain, s.via[m]) // from the end: the receiver makes room first
+		chain = append(chain, s.via[m]) // start at the end, so that each receiver frees capacity first
 	}
 	return chain
 }
@@ -166,13 +163,12 @@ func (pl *placer) betterEnd(a, b int, out bool) bool {
 	return pl.surplus(a) > pl.surplus(b)
 }
 
-// closer tells whether the receiver of a comes earlier in the preference of its
-// partition than the receiver of b in that of its own.
+// closer reports whether a's partition prefers a's target more than b's partition prefers b's target.
 func (pl *placer) closer(a, b hop) bool {
 	return pl.distance(a.partition, a.to) < pl.distance(b.partition, b.to)
 }
 
-// hops calls fn with every allowed hop away from m (out) or to it.
+// hops calls fn for every allowed hop from m if out is set, and otherwise to m.
 func (pl *placer) hops(m int, out bool, fn func(hop)) {
 	if out {
 		for _, p := range pl.held[m] {
@@ -197,14 +193,14 @@ func (pl *placer) hops(m int, out bool, fn func(hop)) {
 	}
 }
 
-// frontier is a breadth-first search over members with edge costs 0 and 1.
+// frontier is the state of a breadth-first search over members with edge costs 0 and 1.
 type frontier struct {
 	distance []int
 	parent   []int
 	via      []hop
 	done     []bool
-	near     []int // reached, at the current distance
-	far      []int // reached, one further
+	near     []int // members reached at the current distance
+	far      []int // members reached at the next distance
 }
 
 const unreached = int(^uint(0) >> 1)
@@ -219,7 +215,7 @@ func newSearch(n, start int) *frontier {
 	return s
 }
 
-// next takes the nearest member not yet taken; -1 when there is none.
+// next returns the nearest unvisited member and marks it visited, or returns -1.
 func (s *frontier) next() int {
 	for {
 		if len(s.near) == 0 {
@@ -237,8 +233,8 @@ func (s *frontier) next() int {
 	}
 }
 
-// reach records that next can be reached from m by h. It returns false when a
-// way at least as good is known.
+// relax records that next is reachable from m through h. It returns false if an equally good or better path is already
+// known.
 func (s *frontier) reach(m, next int, h hop, cost int, closer func(a, b hop) bool) bool {
 	if s.done[next] {
 		return false

@@ -9,9 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestMovementIsThatOfAnOptimalFlow compares Assign with a minimum cost flow
-// through partitions, zones and members under the same bounds, for random
-// changes of members, zones and replication factor.
+// TestMovementMatchesMinCostFlow compares Assign with a minimum-cost flow through partitions, zones and members under
+// the same bounds, for random changes of members, zones and replication factor.
 func TestMovementIsThatOfAnOptimalFlow(t *testing.T) {
 	rnd := random(t)
 	moves, least := 0, 0
@@ -20,7 +19,7 @@ func TestMovementIsThatOfAnOptimalFlow(t *testing.T) {
 		zones := []string{"a", "b", "c", "d"}[:1+rnd.IntN(4)]
 		list := randomMembers(rnd, zones)
 		before := assign(nil, list, partitions, 1+rnd.IntN(3))
-		for range 2 { // away from what a first placement gives
+		for range 2 { // diverge from an initial placement
 			list = randomMembers(rnd, zones)
 			before = assign(before, list, partitions, 1+rnd.IntN(3))
 		}
@@ -30,7 +29,7 @@ func TestMovementIsThatOfAnOptimalFlow(t *testing.T) {
 		pl := newPlacer(New(list, 32), in)
 		optimum, feasible := optimalMoves(pl)
 		if !feasible {
-			continue // the spread of zones leaves no way within the load bounds
+			continue // no placement satisfies both the zone spread and the load bounds
 		}
 		load := loads(after)
 		for m, member := range pl.ring.members {
@@ -55,10 +54,10 @@ func randomMembers(rnd *rand.Rand, zones []string) []Member {
 	return out
 }
 
-// optimalMoves returns the fewest copies to make for a placement within the
-// placer's bounds, and whether there is one.
+// optimalMoves returns the minimum number of new replicas for a placement within the placer's bounds, and whether such
+// a placement exists.
 func optimalMoves(pl *placer) (moves int, feasible bool) {
-	const must = -1000 // the cost of a unit that a lower bound asks for
+	const must = -1000 // the cost of a unit of flow that a lower bound requires
 	f := &flow{}
 	source, sink := f.node(), f.node()
 	members := make([]int, len(pl.held))
@@ -94,13 +93,13 @@ func optimalMoves(pl *placer) (moves int, feasible bool) {
 	return moves, amount == pl.partitions*pl.rf && moves >= 0 && moves < -must
 }
 
-// flow is a graph for minimum cost flows by successive shortest paths.
+// flow is a network for computing minimum-cost flows by successive shortest paths.
 type flow struct {
 	out   [][]int // by node: indexes of edges
 	edges []flowEdge
 }
 
-// flowEdge i and i^1 are each other's reverse.
+// flowEdge is an edge of the residual graph. Edges i and i^1 are each other's reverse.
 type flowEdge struct{ to, room, cost int }
 
 func (f *flow) node() int {
@@ -114,7 +113,7 @@ func (f *flow) edge(from, to, room, cost int) {
 	f.edges = append(f.edges, flowEdge{to, room, cost}, flowEdge{from, 0, -cost})
 }
 
-// cheapest sends up to want units and returns how many went, at which cost.
+// cheapest sends up to want units of flow and returns the amount sent and its cost.
 func (f *flow) cheapest(source, sink, want int) (sent, cost int) {
 	for ; sent < want; sent++ {
 		distance, via := f.shortest(source)
@@ -130,7 +129,7 @@ func (f *flow) cheapest(source, sink, want int) (sent, cost int) {
 	return sent, cost
 }
 
-// shortest is Bellman-Ford with a queue: costs can be negative.
+// shortest runs queue-based Bellman-Ford, because costs can be negative.
 func (f *flow) shortest(source int) (distance, via []int) {
 	const far = 1 << 40
 	distance, via = slices.Repeat([]int{far}, len(f.out)), slices.Repeat([]int{-1}, len(f.out))
@@ -152,7 +151,7 @@ func (f *flow) shortest(source int) (distance, via []int) {
 	return distance, via
 }
 
-// TestTheShortWayIsThatOfTheSearch: what is found in a fraction of the time is the same hop.
+// TestDirectHopMatchesSearch checks that the fast path finds the same hop as the full search.
 func TestTheShortWayIsThatOfTheSearch(t *testing.T) {
 	rnd := random(t)
 	found := 0

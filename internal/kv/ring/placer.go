@@ -5,31 +5,30 @@ import (
 	"slices"
 )
 
-// placer is a placement in the making. Members, zones and partitions are
-// indexes here.
+// placer holds a placement while it is computed. It refers to members, zones and partitions by index.
 type placer struct {
 	ring       *Ring
 	partitions int
 	points     []uint64 // by partition: the point of its first slot
 	clockwise  []int    // partitions in the order of their points
 	rf         int
-	low, high  []int // by zone: copies of one partition that it must and may hold
+	low, high  []int // by zone: minimum and maximum replicas of one partition
 
-	share []float64 // by member: copies that it should hold
-	floor []int     // by member: fewer than this, and it is given more
-	ceil  []int     // by member: new copies fill it up to this
-	bound []int     // by member: more than this, and copies leave
+	share []float64 // by member: its fair share of the replicas
+	floor []int     // by member: below this, it receives replicas
+	ceil  []int     // by member: new replicas fill it up to this
+	bound []int     // by member: above this, replicas are moved away
 
 	previous [][]int // by partition, members only
 	had      []bool  // [partition*members+member]: in previous
 	current  [][]int
 	has      []bool
-	inZone   []int   // [partition*zones+zone]: copies in current
+	inZone   []int   // [partition*zones+zone]: replicas in current
 	held     [][]int // by member: partitions in current
-	fresh    []int   // by member: how many of them are not in previous
-	lost     []int   // by member: partitions that are in previous only
+	fresh    []int   // by member: number of partitions in current only
+	lost     []int   // by member: number of partitions in previous only
 
-	distances [][]uint64 // by member, by partition; nil until one is asked for
+	distances [][]uint64 // by member, by partition; computed lazily
 }
 
 func newPlacer(r *Ring, in AssignInput) *placer {
@@ -69,8 +68,8 @@ func newPlacer(r *Ring, in AssignInput) *placer {
 				pl.previous[p] = append(pl.previous[p], m)
 			}
 		}
-		// Added in the order of members, so that who holds what does not depend
-		// on who leads: a plan must not change when a leadership does.
+		// Add replicas in member order, so that the placement does not depend on the leader: a plan must not change
+		// when leadership does.
 		for _, m := range slices.Sorted(slices.Values(pl.previous[p])) {
 			pl.add(p, m)
 		}
@@ -78,7 +77,7 @@ func newPlacer(r *Ring, in AssignInput) *placer {
 	return pl
 }
 
-// place puts the partitions on the ring.
+// initPoints computes the partitions' points on the ring.
 func (pl *placer) place(ranges []Range) {
 	for p, slots := range ranges {
 		pl.points = append(pl.points, slotPoint(uint16(slots.First)))
@@ -89,7 +88,7 @@ func (pl *placer) place(ranges []Range) {
 
 func (pl *placer) load(m int) int { return len(pl.held[m]) }
 
-// surplus is how many copies m holds beyond its share.
+// surplus returns the number of replicas that m holds beyond its share.
 func (pl *placer) surplus(m int) float64 { return float64(pl.load(m)) - pl.share[m] }
 
 func (pl *placer) zoneCount(p, z int) int { return pl.inZone[p*pl.ring.zones+z] }
@@ -123,8 +122,8 @@ func without(list []int, v int) []int {
 	return slices.Delete(list, i, i+1)
 }
 
-// shrink drops copies of p that are too many, in all or in a zone, until what
-// is missing can be added without breaking the spread of zones.
+// shrink drops the excess replicas of p, overall or in a zone, until the missing ones can be added without violating
+// the zone spread.
 func (pl *placer) shrink(p int) {
 	for {
 		crowded, missing := false, 0
@@ -150,10 +149,9 @@ func (pl *placer) shrink(p int) {
 	}
 }
 
-// drops tells whether p should rather lose its copy on a than that on b: on the
-// fuller node, then on the one that p prefers less. Who leads is no reason: a
-// coordinator hands the leadership over before it removes a copy and plans again
-// in between, and a plan that follows the leader would have it chase its tail.
+// dropsBefore reports whether p should lose its replica on a before the one on b: first on the more loaded node, then
+// on the less preferred one. Leadership is deliberately ignored. The coordinator transfers leadership before it removes
+// a replica and replans in between, so a plan that depended on the leader would never converge.
 func (pl *placer) drops(p, a, b int) bool {
 	if sa, sb := pl.surplus(a), pl.surplus(b); sa != sb {
 		return sa > sb
@@ -161,7 +159,7 @@ func (pl *placer) drops(p, a, b int) bool {
 	return pl.distance(p, a) > pl.distance(p, b)
 }
 
-// distance is how far from the point of partition p member m is: see Ring.distances.
+// distance returns the distance of member m from the point of partition p; see Ring.distances.
 func (pl *placer) distance(p, m int) uint64 {
 	if pl.distances[m] == nil {
 		pl.distances[m] = pl.ring.distances(pl.points, pl.clockwise, m)
@@ -169,8 +167,7 @@ func (pl *placer) distance(p, m int) uint64 {
 	return pl.distances[m][p]
 }
 
-// fill adds the copies that p lacks, in its order of preference, and passes over
-// members that have their share.
+// fill adds the replicas that p lacks, in order of preference, skipping members that already have their share.
 func (pl *placer) fill(p int) {
 	for len(pl.current[p]) < pl.rf {
 		below, room, least := -1, -1, -1
@@ -193,13 +190,12 @@ func (pl *placer) fill(p int) {
 		case room >= 0:
 			pl.add(p, room)
 		default:
-			pl.add(p, least) // level finds it a better place
+			pl.add(p, least) // rebalance will move it
 		}
 	}
 }
 
-// fits tells whether p can have a further copy at m: m has none, and the zones
-// can still all get what they must.
+// fits reports whether m can take another replica of p: it has none yet, and every zone can still reach its minimum.
 func (pl *placer) fits(p, m int) bool {
 	z := pl.ring.zone[m]
 	if pl.has[p*len(pl.held)+m] || pl.zoneCount(p, z) >= pl.high[z] {
@@ -216,8 +212,8 @@ func (pl *placer) fits(p, m int) bool {
 	return len(pl.current[p])+1+missing <= pl.rf
 }
 
-// ordered returns the members of p: first those it had, in their order, then
-// the new ones in the order of preference.
+// ordered returns the members of p: first the previous ones in their previous order, then the new ones in order of
+// preference.
 func (pl *placer) ordered(p int) []int {
 	n := len(pl.held)
 	out := make([]int, 0, pl.rf)

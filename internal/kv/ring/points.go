@@ -2,9 +2,8 @@ package ring
 
 import "slices"
 
-// Points returns the positions of a member's virtual nodes, sorted; nil for a name
-// that is no member's. A position owns what lies between the virtual node before it
-// and itself. The caller must not change it.
+// Points returns the sorted positions of a member's virtual nodes, or nil if id is not a member. Each virtual node owns
+// the arc from the previous virtual node to itself. The caller must not modify the slice.
 func (r *Ring) Points(id string) []uint64 {
 	i := slices.IndexFunc(r.members, func(m Member) bool { return m.ID == id })
 	if i < 0 {

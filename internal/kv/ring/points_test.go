@@ -15,7 +15,7 @@ func TestAKeyBelongsToTheNextVirtualNodeClockwise(t *testing.T) {
 		at, nearest, owner := slotPoint(Slot([]byte(key))), ^uint64(0), ""
 		for _, id := range []string{"a", "b", "c"} {
 			for _, point := range r.Points(id) {
-				if distance := point - at; distance < nearest { // wraps around as the ring does
+				if distance := point - at; distance < nearest { // wraps around the ring
 					nearest, owner = distance, id
 				}
 			}

@@ -5,45 +5,45 @@ import (
 	"slices"
 )
 
-// Range is a run of slots, from First to the one before End.
+// Range is the half-open range of slots [First, End).
 type Range struct{ First, End int }
 
-// AllSlots is the range of a partition that is alone.
+// AllSlots is the range of all slots.
 var AllSlots = Range{0, Slots}
 
-// Has tells whether a slot is in the range.
+// Has reports whether a slot is in the range.
 func (r Range) Has(slot uint16) bool { return int(slot) >= r.First && int(slot) < r.End }
 
 // Len returns the number of slots.
 func (r Range) Len() int { return r.End - r.First }
 
-// Halves returns both halves of a range; of a single slot the upper one is empty.
+// Halves splits a range in two. For a single slot the upper half is empty.
 func (r Range) Halves() (lower, upper Range) {
 	middle := r.First + (r.Len()+1)/2
 	return Range{r.First, middle}, Range{middle, r.End}
 }
 
-// Split says that a partition was made of the upper half of another one's slots.
+// Split records that a child partition was created from the upper half of its parent's slots.
 type Split struct {
 	Parent uint32 `json:"parent"`
-	// Done: it serves them. Before that its parent does, and it has none.
+	// Done is true once the child serves those slots. Until then the parent does, and the child has none.
 	Done bool `json:"done,omitempty"`
 }
 
-// Division is which partition has which slots.
+// SlotMap maps partitions to their slot ranges.
 type Division struct {
-	// Ranges are the slots of each partition. One that is not there yet has none.
+	// Ranges holds the slots of each partition. The child of a pending split has none.
 	Ranges []Range
-	// Times is how often each was split.
+	// SplitCounts holds the number of times each partition has been split.
 	Times []int
 
 	first  int
 	splits []Split
 }
 
-// Divide returns the division after some splits. There were so many partitions first, a power of two, each with
-// as many neighbouring slots; the splits made the further ones, in this order. One is done, whatever it says, if a
-// later one of the same partition is, or one of the partition that it made: news of them may come in any order.
+// NewSlotMap returns the slot map after a sequence of splits. initial is the original number of partitions, a power of
+// two, each with an equal range. Each split creates the next partition. Completions can be reported in any order, so a
+// split also counts as done if a later split of its parent or of its child is done.
 func Divide(first int, splits []Split) *Division {
 	splits = slices.Clone(splits)
 	later := map[uint32]bool{}
@@ -70,7 +70,7 @@ func Divide(first int, splits []Split) *Division {
 	return d
 }
 
-// Partitions returns how many have slots.
+// Partitions returns the number of partitions that have slots.
 func (d *Division) Partitions() (n int) {
 	for p := range d.Ranges {
 		if d.Exists(uint32(p)) {
@@ -80,10 +80,11 @@ func (d *Division) Partitions() (n int) {
 	return n
 }
 
-// Exists tells whether a partition has slots.
+// Exists reports whether a partition has slots.
 func (d *Division) Exists(partition uint32) bool { return d.Ranges[partition].Len() > 0 }
 
-// Stand returns the partition that has the slots which a partition will have: that itself if it exists.
+// CurrentOwner returns the partition itself if it exists, and otherwise the ancestor that currently owns its future
+// slots.
 func (d *Division) Stand(partition uint32) uint32 {
 	for int(partition) >= d.first && !d.Exists(partition) {
 		partition = d.splits[int(partition)-d.first].Parent
@@ -91,7 +92,7 @@ func (d *Division) Stand(partition uint32) uint32 {
 	return partition
 }
 
-// Parent returns the partition that another one was split from; false if it is one of the first.
+// Parent returns the partition that a partition was split from, or false for an initial partition.
 func (d *Division) Parent(partition uint32) (uint32, bool) {
 	if int(partition) < d.first {
 		return 0, false
@@ -99,7 +100,7 @@ func (d *Division) Parent(partition uint32) (uint32, bool) {
 	return d.splits[int(partition)-d.first].Parent, true
 }
 
-// Since returns the partitions that have the slots which a partition had when it had been split so often.
+// Successors returns the partitions that now own the slots that a partition had after the given number of splits.
 func (d *Division) Since(partition uint32, times int) []uint32 {
 	out, seen := []uint32{partition}, 0
 	for i, s := range d.splits {
@@ -113,7 +114,7 @@ func (d *Division) Since(partition uint32, times int) []uint32 {
 	return out
 }
 
-// InOrder returns the partitions that have slots, by those.
+// InOrder returns the partitions that have slots, in slot order.
 func (d *Division) InOrder() []uint32 {
 	out := make([]uint32, 0, len(d.Ranges))
 	for p := range d.Ranges {

@@ -1,26 +1,24 @@
-// Package ring says which nodes should hold which keys. It is pure: no clock, no
-// I/O, no state, and the same answer for the same members in any order.
+// Package ring computes which nodes should hold which keys. It is pure: it has no clock, I/O or state, and its results
+// do not depend on the order of the members.
 //
-//	key --CRC16--> slot (16384) --run of neighbours--> partition (P) --ring--> nodes
+//	key --CRC16--> slot (16384) --slot range--> partition (P) --ring--> nodes
 //
-// Every node stands at many points of a 64-bit ring (virtual nodes). Walking
-// clockwise from a partition's point gives that partition's order of
-// preference. Assign turns the preferences into a placement that is balanced,
-// spreads zones and moves as little as possible:
+// Every node has many points (virtual nodes) on a 64-bit consistent hash ring. Walking clockwise from a partition's
+// point gives that partition's order of preference. Assign turns the preferences into a placement that is balanced,
+// spread across zones, and moves as little data as possible:
 //
-//   - Zones come first. The copies of a partition are spread over zones as
+//   - Zones take priority. A partition's replicas are spread across zones as
 //     evenly as the number of nodes in each zone allows.
-//   - The load is bounded. No node holds more than (1 + LoadBound) times its
-//     share of the copies, rounded to whole copies, and none holds less than
-//     its share rounded down. (Consistent hashing with bounded loads:
-//     Mirrokni, Thorup, Zadimoghaddam, 2016; the lower bound is ours, so that a
-//     node that joins gets its share.)
-//   - What these two leave open stays where it was; what must move goes to the
-//     node that comes first in the partition's order of preference.
+//   - Load is bounded. No node holds more than (1 + LoadBound) times its share
+//     of the replicas, rounded to an integer, or less than its share rounded
+//     down. (This is consistent hashing with bounded loads: Mirrokni, Thorup,
+//     Zadimoghaddam, 2016. We add the lower bound, so that a new node gets its
+//     share.)
+//   - Within these constraints replicas stay where they are. A replica that must
+//     move goes to the first suitable node in its partition's order of preference.
 //
-// When zones hold different numbers of nodes, an even spread of the copies over
-// zones and an even load cannot both be had: the spread wins, and a node's share
-// is then its part of what its zone must hold.
+// When zones have different numbers of nodes, an even zone spread and an even load conflict. The spread wins, and a
+// node's share is then its part of the replicas that its zone must hold.
 package ring
 
 import (
@@ -34,21 +32,19 @@ import (
 // Member is a node on the ring.
 type Member struct {
 	ID   string
-	Zone string // empty is a zone like any other
-	// Weight scales the number of virtual nodes and the share of the copies; 0
-	// means 1.
+	Zone string // the empty string is an ordinary zone
+	// Weight scales the number of virtual nodes and the share of the replicas; 0 means 1.
 	Weight int
 }
 
-// Ring is an unchanging set of members on the ring. It is safe for concurrent
-// use.
+// Ring is an immutable consistent hash ring. It is safe for concurrent use.
 type Ring struct {
 	members []Member // sorted by ID, without duplicates
 	zone    []int    // by member: index of its zone in the sorted list of zones
 	zones   int
 	own     [][]uint64 // by member: the positions of its virtual nodes, sorted
 
-	once   sync.Once // guards points: a placement that changes nothing needs no walk
+	once   sync.Once // builds points lazily; a placement that changes nothing does not need them
 	points []point   // all virtual nodes, sorted by position
 }
 
@@ -57,9 +53,8 @@ type point struct {
 	member   int32
 }
 
-// New returns the ring of members with virtualNodes points for a weight of one.
-// Of members with the same ID the first counts; fewer than one virtual node
-// counts as one.
+// New returns a ring with virtualNodes points, at least one, per unit of each member's weight. Of members with the same
+// ID, only the first is used.
 func New(members []Member, virtualNodes int) *Ring {
 	virtualNodes = max(virtualNodes, 1)
 	r := &Ring{members: distinct(members)}
@@ -78,7 +73,7 @@ func New(members []Member, virtualNodes int) *Ring {
 	return r
 }
 
-// sorted returns all virtual nodes in the order of the ring.
+// sorted returns all virtual nodes in ring order.
 func (r *Ring) sorted() []point {
 	r.once.Do(func() {
 		for i, positions := range r.own {
@@ -87,7 +82,7 @@ func (r *Ring) sorted() []point {
 			}
 		}
 		slices.SortFunc(r.points, func(a, b point) int {
-			if a.position == b.position { // as good as impossible, and ordered all the same
+			if a.position == b.position { // extremely unlikely, but keep the order deterministic
 				return cmp.Compare(a.member, b.member)
 			}
 			return cmp.Compare(a.position, b.position)
@@ -116,12 +111,11 @@ func (r *Ring) indexZones() {
 	}
 }
 
-// Members returns the members, sorted by ID. The caller must not change it.
+// Members returns the members, sorted by ID. The caller must not modify the slice.
 func (r *Ring) Members() []Member { return r.members }
 
-// Node returns the node that comes first for key by the ring alone, without
-// regard to load; empty if the ring is empty. All keys of a slot have the same
-// node.
+// Node returns the first node on the ring for key, ignoring load, or "" if the ring is empty. All keys of a slot map to
+// the same node.
 func (r *Ring) Node(key []byte) string {
 	if len(r.members) == 0 {
 		return ""
@@ -130,25 +124,24 @@ func (r *Ring) Node(key []byte) string {
 	return r.members[points[after(points, slotPoint(Slot(key)))].member].ID
 }
 
-// Nodes returns the first n distinct nodes for key, zones spread first: no zone
-// has a second node before every zone has one. It returns fewer when the ring
-// has fewer.
+// Nodes returns the first n distinct nodes for key, or all nodes if the ring has fewer. Zones take priority: no zone
+// gets a second node before every zone has one.
 func (r *Ring) Nodes(key []byte, n int) []string {
 	return r.names(r.order(slotPoint(Slot(key)), n))
 }
 
-// Preference returns all nodes in the order of preference of a partition, zones
-// spread first. partitions must be a power of two from 1 to Slots.
+// Preference returns all nodes in a partition's order of preference, spread across zones as in Nodes. partitions must
+// be a power of two from 1 to Slots.
 func (r *Ring) Preference(partition, partitions int) []string {
 	return r.PreferenceAt(uint16(partition * (Slots / partitions)))
 }
 
-// PreferenceAt is the Preference of a partition whose first slot is known.
+// PreferenceAt is like Preference for the partition with the given first slot.
 func (r *Ring) PreferenceAt(first uint16) []string {
 	return r.names(r.order(slotPoint(first), len(r.members)))
 }
 
-// order returns the first n members clockwise from position, zones spread first.
+// order returns the first n members clockwise from position, spread across zones.
 func (r *Ring) order(position uint64, n int) []int {
 	n = min(n, len(r.members))
 	if n <= 0 {
@@ -163,7 +156,7 @@ func (r *Ring) order(position uint64, n int) []int {
 		queues[r.zone[member]] = append(queues[r.zone[member]], member)
 		return true
 	})
-	// Taken round by round: the i-th of every zone before the (i+1)-th of any.
+	// Round-robin across zones: the ith member of every zone precedes the (i+1)th of any.
 	out := make([]int, 0, n)
 	for round := 0; len(out) < n; round++ {
 		start := len(out)
@@ -202,18 +195,17 @@ func after(points []point, position uint64) int {
 	return i % len(points)
 }
 
-// distances returns, by partition, how far clockwise from its point the first point of
-// member is: the smaller, the more the partition prefers that member. clockwise has the
-// partitions in the order of their points.
+// distances returns, by partition, the clockwise distance from the partition's point to the member's next virtual node.
+// A smaller distance means a stronger preference. clockwise lists the partitions in the order of their points.
 func (r *Ring) distances(points []uint64, clockwise []int, member int) []uint64 {
 	own, next := r.own[member], 0
 	out := make([]uint64, len(points))
-	for _, p := range clockwise { // own is in the order of the ring, too
+	for _, p := range clockwise { // own is also in ring order
 		position := points[p]
 		for next < len(own) && own[next] < position {
 			next++
 		}
-		out[p] = own[next%len(own)] - position // wraps around as the ring does
+		out[p] = own[next%len(own)] - position // wraps around the ring
 	}
 	return out
 }
@@ -226,7 +218,7 @@ func (r *Ring) names(members []int) []string {
 	return names
 }
 
-// slotPoint spreads the slots evenly over the ring in their order.
+// slotPoint maps the slots, in order, to evenly spaced points on the ring.
 func slotPoint(slot uint16) uint64 { return uint64(slot) << 50 }
 
 func hashString(s string) uint64 {
@@ -235,8 +227,8 @@ func hashString(s string) uint64 {
 	return mix(h.Sum64())
 }
 
-// mix is the finalizer of splitmix64 (Steele, Lea, Flood, 2014): every bit of x
-// moves half the bits of the result. FNV alone is too regular for short names.
+// mix is the splitmix64 finalizer (Steele, Lea, Flood, 2014): each bit of x affects about half the bits of the result.
+// FNV alone distributes short names poorly.
 func mix(x uint64) uint64 {
 	x ^= x >> 30
 	x *= 0xbf58476d1ce4e5b9

@@ -30,7 +30,7 @@ func random(t testing.TB) *rand.Rand {
 	return rand.New(rand.NewPCG(seed, 0))
 }
 
-// members returns n members over the zones, in turn; no zones means one.
+// members returns n members, assigned to the zones round-robin. Without zones, all are in the same one.
 func members(n int, zones ...string) []Member {
 	out := make([]Member, n)
 	for i := range out {

@@ -2,12 +2,11 @@ package ring
 
 import "math"
 
-// spread returns, by zone, how many copies of one partition the zone must and
-// may hold, so that copies are as even over zones as the zones' node counts
-// allow: low differs from high only for the copies that are left over when rf
-// is no multiple of the number of zones.
+// zoneLimits returns, by zone, the minimum and maximum number of replicas of one partition, such that replicas are
+// spread as evenly as the zones' node counts allow. low and high differ only to accommodate the remainder when rf is
+// not a multiple of the number of zones.
 func spread(nodes []int, rf int) (low, high []int) {
-	level := 0 // every zone gives min(nodes, level) copies
+	level := 0 // every zone holds min(nodes, level) replicas
 	for sumMin(nodes, level+1) <= rf && sumMin(nodes, level+1) > sumMin(nodes, level) {
 		level++
 	}
@@ -29,9 +28,8 @@ func sumMin(values []int, level int) (sum int) {
 	return sum
 }
 
-// shares returns how many copies each member should hold: even by weight, but
-// no zone outside of what the spread of zones asks of it, and no member with
-// more than one copy of a partition.
+// shares returns the number of replicas that each member should hold. Shares are proportional to weight, subject to the
+// zone limits and to at most one replica of a partition per member.
 func shares(r *Ring, low, high []int, partitions, rf int) []float64 {
 	weights := make([]float64, r.zones)
 	least, most := make([]float64, r.zones), make([]float64, r.zones)
@@ -61,8 +59,8 @@ func shares(r *Ring, low, high []int, partitions, rf int) []float64 {
 	return out
 }
 
-// pour divides total by weight within limits: it finds the level at which
-// clamp(level*weight, least, most) adds up to total.
+// waterFill divides total in proportion to weights, within limits: it finds the level at which clamp(level*weight,
+// least, most) sums to total.
 func pour(total float64, weights, least, most []float64) []float64 {
 	at := func(level float64, i int) float64 {
 		return math.Min(math.Max(level*weights[i], least[i]), most[i])
@@ -71,7 +69,7 @@ func pour(total float64, weights, least, most []float64) []float64 {
 	for i := range most {
 		high = math.Max(high, most[i]/weights[i])
 	}
-	for range 64 { // halves until the last bits
+	for range 64 { // bisect to full precision
 		middle, sum := (low+high)/2, 0.0
 		for i := range weights {
 			sum += at(middle, i)
@@ -89,9 +87,8 @@ func pour(total float64, weights, least, most []float64) []float64 {
 	return out
 }
 
-// wholeBounds rounds a share to whole copies: the least and the usual most that
-// a member should hold, and the bound that it must not exceed. The small number
-// hides the noise of floating point, so that a share of 48 is 48 and not 49.
+// integerBounds rounds a share to whole replicas: the minimum and usual maximum for a member, and the hard bound. The
+// epsilon absorbs floating-point error, so that a share of 48 does not round up to 49.
 func wholeBounds(share, loadBound float64) (floor, ceil, bound int) {
 	const noise = 1e-6
 	floor = int(math.Floor(share + noise))

@@ -5,12 +5,11 @@ import "bytes"
 // Slots is the number of slots that keys hash to, as in Redis Cluster.
 const Slots = 16384
 
-// Slot returns the slot of key, 0..Slots-1: CRC16 of the key or, when the key
-// holds a hash tag, of the tag alone. The tag is what stands between the first
-// '{' and the first '}' after it; an empty one does not count.
+// Slot returns the slot of key, 0..Slots-1: the CRC16 of the key or, if the key has a hash tag, of the tag alone. The
+// tag is the text between the first '{' and the next '}'; an empty tag is ignored. See
 // https://redis.io/docs/latest/operate/oss_and_stack/reference/cluster-spec/#hash-tags
 //
-// All keys of a whole database, which are named as Layout.Stored says, lie in one slot.
+// All keys of a single-partition database (see Layout.AppendStoredKey) map to one slot.
 func Slot(key []byte) uint16 {
 	if IsMarked(key) {
 		if IsEverything(key) {
@@ -21,8 +20,8 @@ func Slot(key []byte) uint16 {
 	return crc16(tag(key)) & (Slots - 1)
 }
 
-// ClientSlot returns the slot by which a client of Redis Cluster looks for a stored key: in database 0 that of the name which
-// the client knows, wherever the key lies.
+// ClientSlot returns the slot that a Redis Cluster client computes for a stored key. In database 0 that is the slot of
+// the unprefixed name, regardless of where the key is stored.
 func ClientSlot(stored []byte) uint16 {
 	if database, name := Named(stored); database == 0 {
 		return Slot(name)
@@ -30,10 +29,8 @@ func ClientSlot(stored []byte) uint16 {
 	return Slot(stored)
 }
 
-// Partition returns the partition of slot when there are so many partitions.
-// partitions must be a power of two from 1 to Slots; every partition is a run
-// of Slots/partitions neighbouring slots, so that the answer never changes in
-// the life of a cluster.
+// Partition returns the partition of a slot, given the number of partitions, which must be a power of two from 1 to
+// Slots. Each partition is a range of Slots/partitions adjacent slots. Splits are not taken into account.
 func Partition(slot uint16, partitions int) uint32 {
 	return uint32(slot) * uint32(partitions) / Slots
 }
@@ -50,8 +47,8 @@ func tag(key []byte) []byte {
 	return key[open+1 : open+1+length]
 }
 
-// crc16 is CRC-16/XMODEM: polynomial 0x1021, initial value 0, not reflected. It takes four
-// bytes at a time, whose parts do not wait for each other.
+// crc16 is CRC-16/XMODEM: polynomial 0x1021, initial value 0, not reflected. It uses slicing-by-4, whose table lookups
+// are independent of each other.
 func crc16(b []byte) uint16 {
 	t := &crcTables
 	var crc uint16
@@ -64,7 +61,7 @@ func crc16(b []byte) uint16 {
 	return crc
 }
 
-// crcTables hold the CRC of each byte with 0 to 3 zeros behind it.
+// crcTables hold the CRC of each byte followed by 0 to 3 zero bytes.
 var crcTables = makeCRCTables()
 
 func makeCRCTables() (t [4][256]uint16) {

@@ -9,7 +9,7 @@ import (
 
 func TestSlotIsThatOfRedisCluster(t *testing.T) {
 	require.Equal(t, uint16(0x31C3), crc16([]byte("123456789")), "the check value of CRC-16/XMODEM")
-	for key, slot := range map[string]uint16{ // CLUSTER KEYSLOT of Redis 7
+	for key, slot := range map[string]uint16{ // from CLUSTER KEYSLOT in Redis 7
 		"":                     0,
 		"foo":                  12182,
 		"bar":                  5061,
@@ -19,7 +19,7 @@ func TestSlotIsThatOfRedisCluster(t *testing.T) {
 		"bar{hash_tag}":        2515,
 		"hash_tag":             2515,
 		"{user1000}.following": Slot([]byte("user1000")),
-		"foo{}{bar}":           crc16([]byte("foo{}{bar}")) & 0x3fff, // an empty tag does not count
+		"foo{}{bar}":           crc16([]byte("foo{}{bar}")) & 0x3fff, // an empty tag is ignored
 		"foo{{bar}}zap":        Slot([]byte("{bar")),                 // first '{', first '}' after it
 		"foo{bar}{zap}":        5061,
 		"foo{bar":              crc16([]byte("foo{bar")) & 0x3fff,
@@ -29,7 +29,7 @@ func TestSlotIsThatOfRedisCluster(t *testing.T) {
 	}
 }
 
-// TestCRCOfAnyLength: of four bytes at a time and the rest as of one at a time.
+// TestCRCOfAnyLength compares the sliced implementation with a bitwise one.
 func TestCRCOfAnyLength(t *testing.T) {
 	b := make([]byte, 37)
 	for i := range b {
@@ -61,7 +61,7 @@ func TestPartitionsAreEqualRunsOfSlots(t *testing.T) {
 	}
 }
 
-// tagged finds what stands between the first '{' and the first '}' after it.
+// tagged matches the text between the first '{' and the next '}'.
 var tagged = regexp.MustCompile(`^[^{]*{([^}]+)}`)
 
 func FuzzSlotStaysInRange(f *testing.F) {

@@ -1,14 +1,13 @@
-// Package rpc carries a node's admin calls over HTTP, and serves its health and
-// metrics.
+// Package rpc implements a node's HTTP endpoints: the public gRPC and REST API, the admin API and its client, health
+// checks and metrics.
 //
-// The admin endpoints are on the peer port, one POST or GET for each method of
-// cluster.Admin, with JSON bodies, so that a person can ask a node with nothing but
-// curl:
+// The admin endpoints are on the peer port. Each method of cluster.Admin is one GET or POST with a JSON body, so a node
+// can be queried with curl:
 //
 //	curl http://demo-0:7000/admin/status
 //
-// An error is answered with a JSON body {"error": text, "kind": name}; the kind
-// brings the cluster package's error values back to the caller.
+// An error response has the JSON body {"error": text, "kind": name}. The client uses the kind to restore the cluster
+// package's sentinel errors.
 package rpc
 
 import (
@@ -22,10 +21,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// maxBody bounds a request: a map of 300 nodes and 1,024 partitions is well below.
+// maxAdminRequestBytes limits an admin request. A map of 300 nodes and 1,024 partitions is much smaller.
 const maxBody = 8 << 20
 
-// kinds are the errors that keep their identity across the wire.
+// errorKinds lists the sentinel errors that are preserved across the wire.
 var kinds = []struct {
 	name   string
 	err    error
@@ -41,7 +40,7 @@ var kinds = []struct {
 type errorBody struct {
 	Error string `json:"error"`
 	Kind  string `json:"kind,omitempty"`
-	// Problem is the error, if it is one of backups.
+	// Problem is set if the error is a *cluster.BackupProblem.
 	Problem *cluster.BackupProblem `json:"problem,omitempty"`
 }
 
@@ -95,15 +94,15 @@ func NewHandler(a cluster.Admin) http.Handler {
 	return mux
 }
 
-// usersPath is that of the users of the cluster, for GET and POST.
+// usersPath is the endpoint for reading (GET) and changing (POST) the cluster's users.
 const usersPath = "/admin/users"
 
-// call makes a handler of a method that takes one request and returns only an error.
+// commandHandler adapts a method that returns only an error to an HTTP handler.
 func call[T any](method func(context.Context, T) error) http.HandlerFunc {
 	return ask(func(ctx context.Context, req T) (struct{}, error) { return struct{}{}, method(ctx, req) })
 }
 
-// ask makes a handler of a method that takes one request and returns an answer.
+// queryHandler adapts a method that returns a response to an HTTP handler.
 func ask[T, A any](method func(context.Context, T) (A, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		body, err := bodyOf(w, r)
@@ -140,5 +139,5 @@ func answer(w http.ResponseWriter, body any, err error) {
 	w.Header().Set("Content-Type", "application/json")
 	offer(w.Header())
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body) // the caller has gone
+	_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 }

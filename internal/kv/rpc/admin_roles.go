@@ -10,23 +10,23 @@ import (
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
-// PeerPort says who may do what at the peer port:
+// PeerPort authorizes requests on the peer port by the role in the client's certificate:
 //
 //	role        /peer/   GET /admin/   POST /admin/, /admin/users
 //	node        yes      -             -
 //	viewer      -        yes           -
 //	operator    -        yes           yes
 //
-// Who comes without TLS may do everything as long as RequireTLS does not say that there is to
-// be nobody: that is how a cluster was before it had certificates.
+// Plaintext requests have full access until RequireTLS returns true. This supports clusters that do not have
+// certificates yet.
 type PeerPort struct {
-	Name       pki.Name    // of the cluster in certificates
-	RequireTLS func() bool // asked for every request
+	Name       pki.Name    // the cluster's name in certificates
+	RequireTLS func() bool // called for every request
 	Logger     *slog.Logger
 }
 
-// Guard lets through to next who may do what he asks for. Requests of operators that change
-// something are logged.
+// Guard passes authorized requests to next and rejects the rest. It writes an audit log entry for each mutating admin
+// request over TLS.
 func (p PeerPort) Guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.TLS == nil {
@@ -58,8 +58,8 @@ func (p PeerPort) Guard(next http.Handler) http.Handler {
 	})
 }
 
-// refuse answers in the form that the caller shows to people: a coordinator or tool believes
-// only a node's JSON, another node takes a line of text.
+// writeRejection writes an error in the format that the caller expects: JSON for admin clients, which trust nothing
+// else, and plain text for other nodes.
 func refuse(w http.ResponseWriter, r *http.Request, status int, text string) {
 	if !strings.HasPrefix(r.URL.Path, "/admin/") {
 		http.Error(w, text, status)
@@ -68,5 +68,5 @@ func refuse(w http.ResponseWriter, r *http.Request, status int, text string) {
 	w.Header().Set("Content-Type", "application/json")
 	offer(w.Header())
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(errorBody{Error: text}) // the caller has gone
+	_ = json.NewEncoder(w).Encode(errorBody{Error: text}) // fails only if the client has disconnected
 }

@@ -28,8 +28,7 @@ func identity(t *testing.T, a *pki.Authority, role pki.Role, n pki.Name) *pki.Id
 	return i
 }
 
-// TestACertificateOpensWhatItsRoleMayDo asks a peer port for everything with every kind of
-// certificate, and without one.
+// TestPeerPortAuthorizesByRole sends each kind of request with each kind of certificate, and without one.
 func TestACertificateOpensWhatItsRoleMayDo(t *testing.T) {
 	authority, err := pki.NewAuthority("test", time.Now())
 	require.NoError(t, err)
@@ -94,7 +93,7 @@ func TestUsersAreChangedAndShown(t *testing.T) {
 	require.EqualValues(t, 6, got.Revision)
 }
 
-// TestAClientWithACertificateReachesOlderNodesIfItMay: while a cluster is on its way to TLS.
+// TestTLSClientPlaintextFallback covers a cluster that is migrating to TLS.
 func TestAClientWithACertificateReachesOlderNodesIfItMay(t *testing.T) {
 	authority, err := pki.NewAuthority("test", time.Now())
 	require.NoError(t, err)

@@ -16,7 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// scripted answers every call with err and remembers what was asked.
+// fakeAdmin records its requests and returns err from every call.
 type scripted struct {
 	err    error
 	status cluster.NodeStatus

@@ -19,13 +19,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/budget"
 )
 
-// newAPI serves the public API of a node:
+// newAPI returns the handler for a node's public API:
 //
 //	/kv.v1.KV/...   the KV service, as gRPC, gRPC-Web and Connect (JSON over HTTP)
-//	/v1/...         the same with plain HTTP, for curl (see rest)
-//	/openapi.yaml   the description of both
+//	/v1/...         the same operations as a REST API (see restHandler)
+//	/openapi.yaml   the OpenAPI description of both
 //
-// If the backend keeps users (access.Keeper), all but the description is for them.
+// If the backend manages users, everything except the description is subject to authentication.
 func newAPI(s *service) http.Handler {
 	if s.access, _ = s.backend.(access.Keeper); s.access != nil {
 		s.access.OnUsers(func(*access.Users) { s.rules.send() })
@@ -57,25 +57,25 @@ func newAPI(s *service) http.Handler {
 	})
 }
 
-// body is a request's body that is read through something.
+// readCloser combines a reader that wraps a request body with the body's Closer.
 type body struct {
 	io.Reader
 	io.Closer
 }
 
-// withoutMark leaves out the byte-order mark that many Windows programs write before JSON. A
-// parser may ignore it (RFC 8259, section 8.1); those used here do not.
+// skipBOM strips the byte order mark that many Windows programs write before JSON. Parsers may ignore it (RFC 8259,
+// section 8.1), but the ones used here do not.
 func withoutMark(r io.Reader) io.Reader {
 	b := bufio.NewReader(r)
 	if start, _ := b.Peek(3); string(start) == "\xef\xbb\xbf" {
-		_, _ = b.Discard(3) // they are there
+		_, _ = b.Discard(3) // cannot fail after Peek
 	}
 	return b
 }
 
-// NewAPIServer makes a server of the API. Clients need no TLS for HTTP/2: it speaks
-// HTTP/1.1 and unencrypted HTTP/2, which gRPC clients use, on one port. It can also serve a
-// listener of ListenTLS. Logins and refusals are noted in audit; nil: in one of its own.
+// NewAPIServer returns a server for the public API. It serves HTTP/1.1 and unencrypted HTTP/2 on one port, so gRPC
+// clients do not need TLS. It can also serve a listener from ListenTLS. Logins and denials are recorded in audit, which
+// may be nil.
 func NewAPIServer(backend Backend, audit *access.Audit) *http.Server {
 	var protocols http.Protocols
 	protocols.SetHTTP1(true)
@@ -96,8 +96,8 @@ func NewAPIServer(backend Backend, audit *access.Audit) *http.Server {
 	return server
 }
 
-// ListenTLS returns a listener with which the API server speaks HTTP/2 and HTTP/1.1 over TLS.
-// config is that of the certificate, which may choose another one for each connection.
+// ListenTLS wraps l so that the API server negotiates HTTP/2 or HTTP/1.1 over TLS. config may select a different
+// configuration for each connection.
 func ListenTLS(l net.Listener, config *tls.Config) net.Listener {
 	protocols := []string{"h2", "http/1.1"}
 	config = config.Clone()

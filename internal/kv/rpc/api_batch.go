@@ -11,17 +11,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/operations"
 )
 
-// batch is a Batch that is being executed: its operations, and which of them go
-// together because their keys lie in one partition.
+// batch is a Batch request in progress, with its operations grouped by partition.
 type batch struct {
 	request *kvv1.BatchRequest
 	ops     []operations.Op
 	groups  []group
-	once    *operations.Once // nil: the batch is executed each time
-	wide    bool             // it is atomic, and of several partitions
+	once    *operations.Once // nil without an idempotency key
+	wide    bool             // the batch is atomic and spans partitions
 }
 
-// group are operations on one partition, by number.
+// opGroup holds the indexes of the operations that are sent to one partition.
 type group struct {
 	partition uint32
 	members   []int
@@ -47,7 +46,7 @@ func (s *service) Batch(ctx context.Context, r *kvv1.BatchRequest) (*kvv1.BatchR
 		results, err := pending[i].results(len(g.members))
 		switch {
 		case err != nil && len(b.groups) == 1:
-			return nil, err // nothing to tell of others
+			return nil, err // there are no other results to return
 		case err != nil:
 			for _, n := range g.members {
 				out.Results[n] = failed(err)
@@ -69,7 +68,7 @@ func (s *service) Batch(ctx context.Context, r *kvv1.BatchRequest) (*kvv1.BatchR
 	return out, nil
 }
 
-// newBatch checks a request and groups its operations by partition.
+// newBatch validates and authorizes a request, and groups its operations by partition.
 func (s *service) newBatch(ctx context.Context, r *kvv1.BatchRequest) (*batch, *connect.Error) {
 	t, ok := s.backend.Placement()
 	if !ok {
@@ -110,7 +109,7 @@ func (s *service) newBatch(ctx context.Context, r *kvv1.BatchRequest) (*batch, *
 		}
 		b.groups[n].members = append(b.groups[n].members, i)
 	}
-	if err := s.allow(ctx, b.ops...); err != nil { // all of them, before the first is executed
+	if err := s.allow(ctx, b.ops...); err != nil { // authorize all before executing any
 		return nil, err
 	}
 	var err *connect.Error
@@ -118,7 +117,7 @@ func (s *service) newBatch(ctx context.Context, r *kvv1.BatchRequest) (*batch, *
 	return b, err
 }
 
-// operation checks one operation.
+// parseOperation validates and converts one operation.
 func operation(o *kvv1.Operation) (operations.Op, *connect.Error) {
 	if o.GetPut().GetIdempotencyKey() != "" || o.GetDelete().GetIdempotencyKey() != "" || o.GetIncrement().GetIdempotencyKey() != "" {
 		return operations.Op{}, invalid("idempotency_key must be set on the batch, not on an operation")
@@ -137,11 +136,11 @@ func operation(o *kvv1.Operation) (operations.Op, *connect.Error) {
 	}
 }
 
-// command makes the command of a group: a read, where that is enough.
+// command builds the command for a group. It uses a read command when possible.
 func (b *batch) command(g group) (*command.Spec, [][]byte) {
 	ops := make([]operations.Op, len(g.members))
 	keys := make([][]byte, len(g.members))
-	reads := !b.wide // else they would be of several moments
+	reads := !b.wide // plain reads across partitions would not be atomic
 	for i, n := range g.members {
 		ops[i], keys[i] = b.ops[n], b.ops[n].Key
 		reads = reads && ops[i].Kind == operations.OpGet
@@ -152,7 +151,7 @@ func (b *batch) command(g group) (*command.Spec, [][]byte) {
 	return operations.WriteArgs(ops, b.request.GetAtomic(), b.once)
 }
 
-// result is the response of operation n.
+// result builds the response for operation n.
 func (b *batch) result(n int, r *operations.OpResult) (*kvv1.OperationResult, *connect.Error) {
 	op := b.ops[n]
 	switch op.Kind {
@@ -175,7 +174,7 @@ func (b *batch) result(n int, r *operations.OpResult) (*kvv1.OperationResult, *c
 	}
 }
 
-// failed is the result of an operation that failed.
+// errorResult converts err to the result of a failed operation.
 func failed(err *connect.Error) *kvv1.OperationResult {
 	return &kvv1.OperationResult{Result: &kvv1.OperationResult_Error{Error: &kvv1.OperationError{
 		Code: err.Code().String(), Message: err.Message(), Detail: detailOf(err),

@@ -13,16 +13,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/operations"
 )
 
-// pendingCall is a command that was submitted.
+// pendingCall is a submitted command whose reply may not have arrived yet.
 type pendingCall struct {
 	call   *command.Call
-	client *command.Client // leaves when ctx ends
+	client *command.Client // disconnected when ctx is done
 	ctx    context.Context
 	span   trace.Span
 }
 
-// prepare makes a call that ends, with an answer that tells what became of it, a little
-// before the client's deadline.
+// newCall creates a call that times out shortly before the client's deadline, so that the client still receives a reply
+// describing the outcome.
 func prepare(ctx context.Context, spec *command.Spec, args [][]byte, consistency kvv1.Consistency) *command.Call {
 	call := command.NewCall(spec, args, 2)
 	call.ReadAny = consistency == kvv1.Consistency_CONSISTENCY_ANY_REPLICA
@@ -32,12 +32,12 @@ func prepare(ctx context.Context, spec *command.Spec, args [][]byte, consistency
 	return call
 }
 
-// submit sends a command on its way.
+// submit creates a call and submits it to the backend.
 func (s *service) submit(ctx context.Context, spec *command.Spec, args [][]byte, consistency kvv1.Consistency) pendingCall {
 	return s.send(ctx, prepare(ctx, spec, args, consistency))
 }
 
-// send is submit for a call that was prepared.
+// send submits an existing call to the backend.
 func (s *service) send(ctx context.Context, call *command.Call) pendingCall {
 	client := &command.Client{}
 	call.Client = client
@@ -46,15 +46,14 @@ func (s *service) send(ctx context.Context, call *command.Call) pendingCall {
 	return pendingCall{call: call, client: client, ctx: ctx, span: span}
 }
 
-// wait returns the reply, which is no error.
+// wait waits for the reply. Error replies are converted to errors.
 func (p pendingCall) wait() ([]byte, *connect.Error) {
 	defer p.span.End()
 	select {
 	case <-p.call.Done():
 	case <-p.ctx.Done():
-		// The client has gone, or is about to give up, and may send the same again: what still
-		// waits is not executed after that. The call belongs to the node until it is complete,
-		// so it must not be touched.
+		// The client has disconnected or is about to time out, and may retry. Prevent the call from executing later if
+		// it is still queued. The node owns the call until it completes, so it must not be modified here.
 		p.client.Leave()
 		if p.call.Spec.IsWrite() {
 			return nil, unknownOutcome("the call was canceled or timed out before its outcome was known")
@@ -85,7 +84,7 @@ func (p pendingCall) results(n int) ([]operations.OpResult, *connect.Error) {
 	return results, nil
 }
 
-// unreadable is the error for a reply that this version cannot read.
+// malformedResponse returns the error for a reply that this version cannot decode.
 func unreadable(err error) *connect.Error {
 	return apiError(connect.CodeInternal, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_OUTCOME_UNKNOWN},
 		"malformed response from another node: %w", err)

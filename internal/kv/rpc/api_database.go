@@ -11,11 +11,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Clients name keys as they are called in their database. Inside of this package a key has the name under which it is
-// stored, which says where it lies and makes requests about two databases different ones. Rights are about the other name, and
-// itemOf returns that.
+// Clients name a key relative to its database. Internally, this package uses the storage key, which encodes the
+// database and determines the partition. Permissions and responses use the client's name for the key; see userKey.
 
-// stored returns the name under which a database has a key, or what the names of all keys with a prefix begin with.
+// storageKey returns the storage key for a key, or key prefix, in the given database.
 func (s *service) stored(database uint32, key []byte) ([]byte, *connect.Error) {
 	if database == 0 {
 		if s.backend.Layout().IsWhole(0) {
@@ -40,18 +39,18 @@ func noDatabase(number string) *connect.Error {
 	return invalid("database %s does not exist: use 0 to %d", number, ring.Databases-1)
 }
 
-// nameOf returns what clients call a key.
+// userKey returns the name that clients use for a storage key.
 func nameOf(stored []byte) []byte {
 	_, name := ring.Named(stored)
 	return name
 }
 
-// databaseOf returns the database that an operation of a batch names, or that of the batch.
+// databaseOf returns the database of an operation, which defaults to that of its batch.
 func databaseOf(o *kvv1.Operation, batch uint32) uint32 {
 	return cmp.Or(o.GetGet().GetDatabase(), o.GetPut().GetDatabase(), o.GetDelete().GetDatabase(), o.GetIncrement().GetDatabase(), batch)
 }
 
-// databaseParameter is in which database a plain request is.
+// databaseParameter is the query parameter that selects the database of a REST request.
 const databaseParameter = "db"
 
 func databaseIn(r *http.Request) (uint32, *connect.Error) {

@@ -35,7 +35,7 @@ func (s *service) getElements(ctx context.Context, r *kvv1.GetElementsRequest) (
 		return nil, err
 	}
 	result, found, err := s.readElements(ctx, key, query, r.GetConsistency(), r.GetNames()...)
-	if err == nil { // before anything of it leaves
+	if err == nil { // authorize for the actual type before returning any data
 		err = s.allowElements(ctx, toRead, result.Type, r.GetKey())
 	}
 	switch {
@@ -53,7 +53,7 @@ func (s *service) getElements(ctx context.Context, r *kvv1.GetElementsRequest) (
 	}, nil
 }
 
-// readElements reads elements, whoever calls.
+// readElements reads elements without checking permissions.
 func (s *service) readElements(ctx context.Context, key []byte, query operations.ElementsQuery, consistency kvv1.Consistency,
 	names ...[]byte) (*operations.OpResult, *operations.Elements, *connect.Error) {
 	spec, args := operations.GetElementsArgs(key, query, names...)
@@ -94,7 +94,7 @@ func elementsQuery(r *kvv1.GetElementsRequest) (q operations.ElementsQuery, err 
 	return q, checkKey(r.GetKey())
 }
 
-// A page token of elements is its format and where to go on.
+// An elements page token is a format byte followed by the position to resume from.
 const (
 	elementsFormat     = 1
 	elementsTokenBytes = 9
@@ -195,14 +195,14 @@ func (s *service) IncrementElement(ctx context.Context, r *kvv1.IncrementElement
 	return &kvv1.IncrementElementResponse{Element: elementsOf(told.Elements)[0], Version: result.Version}, nil
 }
 
-// elementsChange is what all requests that change elements have in common.
+// elementsChange is implemented by all requests that modify elements.
 type elementsChange interface {
 	GetDatabase() uint32
 	GetKey() []byte
 	GetIdempotencyKey() string
 }
 
-// changeElements executes a change, once if there is an idempotency key.
+// changeElements authorizes and executes a change. With an idempotency key, the change is applied at most once.
 func (s *service) changeElements(ctx context.Context, r elementsChange, op operations.ElementsOp,
 	elements []operations.Element) (*operations.OpResult, *operations.Elements, *connect.Error) {
 	if err := checkKey(r.GetKey()); err != nil {
@@ -238,7 +238,7 @@ func (s *service) changeElements(ctx context.Context, r elementsChange, op opera
 	return result, told, nil
 }
 
-// elementsToPut checks the elements of a request.
+// elementsToPut validates and converts the elements of a request.
 func elementsToPut(r *kvv1.PutElementsRequest) ([]operations.Element, *connect.Error) {
 	kind := store.Kind(r.GetType())
 	if kind == store.String || kind > store.SortedSet {
@@ -266,7 +266,7 @@ func elementsToPut(r *kvv1.PutElementsRequest) ([]operations.Element, *connect.E
 	return out, nil
 }
 
-// strayField names what an element has and its type has not.
+// unsupportedField names a field of e that the type does not support, or returns "".
 func strayField(kind store.Kind, e *operations.Element) string {
 	switch {
 	case kind == store.List && len(e.Name) > 0:
@@ -283,7 +283,7 @@ func strayField(kind store.Kind, e *operations.Element) string {
 	return ""
 }
 
-// elementsOf are elements as messages have them.
+// elementsOf converts elements to their protobuf form.
 func elementsOf(elements []operations.Element) []*kvv1.Element {
 	out := make([]*kvv1.Element, len(elements))
 	for i, e := range elements {
@@ -299,10 +299,10 @@ func hasOrder(kind store.Kind) bool {
 	return kind == store.List || kind == store.SortedSet || kind == store.Stream
 }
 
-// typeName is what people call a type.
+// typeName returns the name of a type for error messages.
 func typeName(kind store.Kind) string {
 	return strings.ReplaceAll(typeWord(kvv1.Type(kind)), "_", " ")
 }
 
-// typeWord is what JSON calls a type.
+// typeJSONName returns the name of a type in JSON.
 func typeWord(t kvv1.Type) string { return strings.ToLower(strings.TrimPrefix(t.String(), "TYPE_")) }

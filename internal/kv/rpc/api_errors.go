@@ -12,8 +12,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// apiError makes an error of the API, which says what happened in three ways: a code
-// for programs that know only codes, a reason, and a sentence for people.
+// apiError creates an API error with a status code for generic clients, a machine-readable reason, and a human-readable
+// message.
 func apiError(code connect.Code, detail *kvv1.ErrorDetail, format string, args ...any) *connect.Error {
 	err := connect.NewError(code, fmt.Errorf(format, args...))
 	if d, derr := connect.NewErrorDetail(detail); derr == nil {
@@ -22,35 +22,33 @@ func apiError(code connect.Code, detail *kvv1.ErrorDetail, format string, args .
 	return err
 }
 
-// invalid is the error for a request that can never work.
+// invalid returns the error for a request that can never succeed.
 func invalid(format string, args ...any) *connect.Error {
 	return apiError(connect.CodeInvalidArgument, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_INVALID}, format, args...)
 }
 
-// unknownOutcome is the error for a write of which nobody knows whether it was, or will
-// be, executed. Its code is one that no client sends again by itself: as HTTP it is
-// 409, where 500 would be tried again by many.
+// unknownOutcome returns the error for a write that may or may not take effect. It uses a code that clients do not
+// retry automatically: HTTP 409 rather than 500, which many clients retry.
 func unknownOutcome(message string) *connect.Error {
 	return apiError(connect.CodeAborted, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_OUTCOME_UNKNOWN}, "%s", message)
 }
 
-// wrongType is the error for a call that is for another type than the key holds.
+// wrongType returns the error for an operation on a key of another type.
 func wrongType(format string, args ...any) *connect.Error {
 	return apiError(connect.CodeFailedPrecondition, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_WRONG_TYPE}, format, args...)
 }
 
-// noSuchKey is the error for a read of a key that is not there.
+// noSuchKey returns the error for a read of a missing key.
 func noSuchKey() *connect.Error {
 	return apiError(connect.CodeNotFound, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_KEY_NOT_FOUND}, "there is no such key")
 }
 
-// notExecuted is the error for a call that certainly was not executed.
+// notExecuted returns the error for a call that was definitely not executed.
 func notExecuted(message string) *connect.Error {
 	return apiError(connect.CodeUnavailable, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_NOT_EXECUTED}, "%s", message)
 }
 
-// replyErrors says what the kinds of error replies mean. Everything else is a request
-// that a node refused to execute.
+// replyErrors maps RESP error prefixes to API errors. Any other error reply is treated as an invalid request.
 var replyErrors = []struct {
 	kind   string
 	code   connect.Code
@@ -64,7 +62,7 @@ var replyErrors = []struct {
 	{"KEYREUSED", connect.CodeInvalidArgument, kvv1.Reason_REASON_KEY_REUSED},
 }
 
-// replyError returns the error that a reply is.
+// replyError converts a RESP error reply to an API error.
 func replyError(reply []byte) *connect.Error {
 	kind, message, _ := strings.Cut(strings.TrimRight(string(reply[1:]), "\r\n"), " ")
 	for _, e := range replyErrors {
@@ -75,8 +73,7 @@ func replyError(reply []byte) *connect.Error {
 	return invalid("%s", message)
 }
 
-// failure returns the error that a result of an operation is, or nil. operation is its
-// number in an atomic batch.
+// resultError returns the error for a failed operation, or nil. operation is its index in an atomic batch.
 func failure(r *operations.OpResult, operation int) *connect.Error {
 	detail := &kvv1.ErrorDetail{CurrentVersion: r.Version, Operation: uint32(operation)}
 	switch r.Status {

@@ -12,10 +12,9 @@ import (
 )
 
 const (
-	// scanKeys is how many keys one look into a partition aims at.
+	// scanKeys is the target number of keys per fetch from a partition.
 	scanKeys = 1000
-	// dumpBytes is how many bytes of values a look brings along; longer values are
-	// fetched one by one.
+	// scanValueBytes limits the values returned inline by one fetch. Values that do not fit are fetched individually.
 	dumpBytes = 1 << 20
 )
 
@@ -46,16 +45,16 @@ func (s *service) Dump(ctx context.Context, r *kvv1.DumpRequest, stream *connect
 	})
 }
 
-// contents is what a list of keys shows of what they hold.
+// scanMode selects which values a scan returns.
 type contents int
 
 const (
 	keysOnly    contents = iota
-	stringsOnly          // it ends with an error where a key holds something else
-	everything           // also elements
+	stringsOnly          // the scan fails on a key of another type
+	everything           // strings and the elements of collections
 )
 
-// valueBytes is how many bytes of values a look brings along.
+// valueBytes returns the limit on inline values per fetch.
 func (c contents) valueBytes() int {
 	if c == keysOnly {
 		return 0
@@ -63,7 +62,7 @@ func (c contents) valueBytes() int {
 	return dumpBytes
 }
 
-// scan walks through the cluster, one look into a partition at a time.
+// scan iterates over the keys of the cluster, fetching from one partition at a time.
 func (s *service) scan(ctx context.Context, r scanRequest, show contents, o scanOptions,
 	send func([]*kvv1.KeyValue, []byte) error) error {
 	if err := checkKey(r.GetPrefix()); err != nil {
@@ -110,8 +109,8 @@ func (s *service) scan(ctx context.Context, r scanRequest, show contents, o scan
 	}
 }
 
-// itemsOf returns the items that a look found. Values that it did not bring along are
-// fetched and sent before, each in a message of its own.
+// itemsOf converts scanned keys to items. Values that were not returned inline are instead fetched and sent
+// immediately, each in its own message.
 func (s *service) itemsOf(ctx context.Context, keys []operations.ScannedKey, show contents, consistency kvv1.Consistency,
 	send func([]*kvv1.KeyValue) error) ([]*kvv1.KeyValue, *connect.Error) {
 	var items []*kvv1.KeyValue
@@ -150,7 +149,7 @@ func (s *service) sendValue(ctx context.Context, key []byte, consistency kvv1.Co
 	spec, args := operations.ReadArgs(key)
 	item, err := s.readPage(ctx, spec, args, consistency).item(key)
 	if err != nil && (err.Code() == connect.CodeNotFound || detailOf(err).GetReason() == kvv1.Reason_REASON_WRONG_TYPE) {
-		return nil // deleted meanwhile, or made anew
+		return nil // deleted or recreated since the scan saw it
 	}
 	if err != nil {
 		return err
@@ -158,7 +157,7 @@ func (s *service) sendValue(ctx context.Context, key []byte, consistency kvv1.Co
 	return s.sendIfShown(ctx, item, send)
 }
 
-// sendIfShown sends an item in a message of its own, unless the caller's rights have changed.
+// sendIfPermitted sends an item in its own message if the caller's current permissions allow it.
 func (s *service) sendIfShown(ctx context.Context, item *kvv1.KeyValue, send func([]*kvv1.KeyValue) error) *connect.Error {
 	may, err := s.shownTo(ctx, true)
 	if err != nil || !may.has(item.Key, store.Kind(item.Type)) {
@@ -170,8 +169,8 @@ func (s *service) sendIfShown(ctx context.Context, item *kvv1.KeyValue, send fun
 	return nil
 }
 
-// elementsIn gives an item the elements of its key, if the look brought all of them along. Otherwise it
-// fetches and sends them, a page in each message, and returns false.
+// loadElements sets item's elements if the scan returned all of them inline. Otherwise it fetches and sends them, one
+// page per message, and returns false.
 func (s *service) elementsIn(ctx context.Context, k *operations.ScannedKey, item *kvv1.KeyValue, consistency kvv1.Consistency,
 	send func([]*kvv1.KeyValue) error) (all bool, _ *connect.Error) {
 	if k.Whole {
@@ -188,7 +187,7 @@ func (s *service) elementsIn(ctx context.Context, k *operations.ScannedKey, item
 		result, found, err := s.readElements(ctx, k.Key, query, consistency)
 		if err != nil && (err.Code() == connect.CodeNotFound || detailOf(err).GetReason() == kvv1.Reason_REASON_WRONG_TYPE) ||
 			err == nil && result.Type != k.Item.Type {
-			return false, nil // deleted meanwhile, or made anew
+			return false, nil // deleted or recreated since the scan saw it
 		}
 		if err != nil {
 			return false, err

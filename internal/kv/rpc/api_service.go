@@ -18,27 +18,27 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Limits of requests.
+// Request limits.
 const (
-	// MaxKeyBytes is the longest key of this API.
+	// MaxKeyBytes is the maximum key length in this API.
 	MaxKeyBytes = 64 << 10
-	// MaxValueBytes is the longest value of this API.
+	// MaxValueBytes is the maximum value length in this API.
 	MaxValueBytes = 64 << 20
-	// MaxOperations is the longest Batch.
+	// MaxOperations is the maximum number of operations in a Batch.
 	MaxOperations = operations.MaxOperations
-	// maxRequestBytes leaves room for a value in base64.
+	// maxRequestBytes allows for the largest value encoded as base64.
 	maxRequestBytes = MaxValueBytes/3*4 + 1<<20
 )
 
 // service implements the KV service on a node.
 type service struct {
 	backend Backend
-	// access says who may do what; nil: everybody may do everything.
+	// access provides the users and their permissions. If nil, everything is allowed.
 	access access.Keeper
 	audit  *access.Audit
-	// rules wakes those who must look again when access has changed.
+	// usersChanged wakes watches so that they recheck permissions.
 	rules signal
-	// stopping is closed when streams that have no end must end.
+	// stopping is closed on shutdown, to end long-lived streams.
 	stopping chan struct{}
 }
 
@@ -65,7 +65,7 @@ func (s *service) Get(ctx context.Context, r *kvv1.GetRequest) (*kvv1.GetRespons
 	return &kvv1.GetResponse{Item: item}, nil
 }
 
-// get reads a key, whoever calls.
+// get reads a key without checking permissions.
 func (s *service) get(ctx context.Context, key []byte, consistency kvv1.Consistency) (*kvv1.KeyValue, *connect.Error) {
 	spec, args := operations.ReadArgs(key)
 	return s.submit(ctx, spec, args, consistency).item(key)
@@ -142,7 +142,7 @@ func (s *service) Increment(ctx context.Context, r *kvv1.IncrementRequest) (*kvv
 	return response, nil
 }
 
-// write executes one operation in a database, once if there is an idempotency key.
+// write authorizes and executes one operation. With an idempotency key, it is applied at most once.
 func (s *service) write(ctx context.Context, database uint32, op operations.Op, key string) (_ *operations.OpResult, err *connect.Error) {
 	if op.Key, err = s.stored(database, op.Key); err != nil {
 		return nil, err
@@ -220,7 +220,7 @@ func putOp(r *kvv1.PutRequest) (operations.Op, *connect.Error) {
 	return op, checkKey(op.Key)
 }
 
-// millisOf reads a time to live; not set it is 0.
+// ttlMillis validates a TTL and converts it to milliseconds. It returns 0 for nil.
 func millisOf(ttl *durationpb.Duration) (int64, *connect.Error) {
 	if ttl == nil {
 		return 0, nil
@@ -231,7 +231,7 @@ func millisOf(ttl *durationpb.Duration) (int64, *connect.Error) {
 	if ttl.AsDuration() < time.Millisecond {
 		return 0, invalid("ttl is %v: it must be at least one millisecond", ttl.AsDuration())
 	}
-	return ttl.Seconds*1000 + int64(ttl.Nanos)/1e6, nil // AsDuration ends at 292 years
+	return ttl.Seconds*1000 + int64(ttl.Nanos)/1e6, nil // AsDuration saturates at 292 years
 }
 
 func deleteOp(r *kvv1.DeleteRequest) (operations.Op, *connect.Error) {
@@ -249,13 +249,12 @@ func incrementOp(r *kvv1.IncrementRequest) (operations.Op, *connect.Error) {
 	return op, checkKey(op.Key)
 }
 
-// itemOf is the item that a result tells of. The key may be a stored name.
+// itemOf converts a result to an item. key may be a storage key.
 func itemOf(key []byte, r *operations.OpResult) *kvv1.KeyValue {
 	return &kvv1.KeyValue{Key: nameOf(key), Value: r.Value, Version: r.ItemVersion, ExpireTime: timeOf(r.ExpireAt), Type: kvv1.Type(r.Type)}
 }
 
-// timeOf converts milliseconds since the Unix epoch; 0 is never. The last time that
-// protobuf knows stands for all that are later.
+// timeOf converts Unix milliseconds to a timestamp, or to nil for 0. Times beyond protobuf's range are clamped.
 func timeOf(ms int64) *timestamppb.Timestamp {
 	if ms == 0 {
 		return nil

@@ -216,7 +216,7 @@ func TestAnAtomicBatchHappensAsAWholeOrNotAtAll(t *testing.T) {
 	require.Equal(t, "8", string(done.Results[2].GetGet().Item.Value))
 	require.Nil(t, done.Results[3].GetGet().Item)
 
-	// The last condition fails because of what the batch itself would do.
+	// The last condition fails because of an earlier operation in the same batch.
 	_, err = s.kv.Batch(ctx, &kvv1.BatchRequest{Atomic: true, Operations: []*kvv1.Operation{
 		putOf(put("{t}a", "x")), putOf(put("{t}b", "y")), putOf(with(put("{t}b", "z"), func(r *kvv1.PutRequest) { r.IfAbsent = true })),
 	}})
@@ -227,7 +227,7 @@ func TestAnAtomicBatchHappensAsAWholeOrNotAtAll(t *testing.T) {
 	_, err = s.kv.Get(ctx, get("{t}b"))
 	requireFailure(t, err, connect.CodeNotFound, kvv1.Reason_REASON_KEY_NOT_FOUND)
 
-	// In several partitions it is the same, also when it is sent again.
+	// A cross-partition batch is atomic too, including when it is retried.
 	wide := &kvv1.BatchRequest{Atomic: true, IdempotencyKey: "once", Operations: []*kvv1.Operation{putOf(put("a", "1")), putOf(put("b", "2")), incrementOf("b"), getOf("c")}}
 	for range 2 {
 		done, err = s.kv.Batch(ctx, wide)
@@ -262,7 +262,7 @@ func TestAnAtomicBatchHappensAsAWholeOrNotAtAll(t *testing.T) {
 	require.Equal(t, kvv1.Reason_REASON_NOT_AN_INTEGER, failed.GetDetail().GetReason())
 }
 
-// TestADumpShowsEveryKeyOnceAlsoInPages: whatever the page, and whoever answers.
+// TestPagedDumpReturnsEveryKeyOnce fetches successive pages from different nodes.
 func TestADumpShowsEveryKeyOnceAlsoInPages(t *testing.T) {
 	t.Parallel()
 	seats, ctx := startCluster(t, 3, 8, 2), context.Background()
@@ -276,7 +276,7 @@ func TestADumpShowsEveryKeyOnceAlsoInPages(t *testing.T) {
 	ops = append(ops, &kvv1.Operation{Operation: &kvv1.Operation_Put{Put: put("other", "x")}})
 	_, err := seats[0].kv.Batch(ctx, &kvv1.BatchRequest{Operations: ops})
 	require.NoError(t, err)
-	for i := range 3 { // too long to come along with others
+	for i := range 3 { // too large to be returned inline
 		key := fmt.Sprintf("p/long-%d", i)
 		want[key] = strings.Repeat(strconv.Itoa(i), dumpBytes+1)
 		_, err := seats[1].kv.Put(ctx, put(key, want[key]))
@@ -348,7 +348,7 @@ func TestWithoutAQuorumAWriteIsRefusedWithinTheClientsDeadline(t *testing.T) {
 		return placement.Leaders[0].Leader.Node == ""
 	}
 	require.Eventually(t, leaderless, time.Minute, 10*time.Millisecond)
-	// The answer comes a moment before the deadline: on a busy machine that can be too late.
+	// The response is sent just before the deadline and can miss it on a busy machine, so retry.
 	require.Eventually(t, func() bool {
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 		defer cancel()
@@ -358,8 +358,7 @@ func TestWithoutAQuorumAWriteIsRefusedWithinTheClientsDeadline(t *testing.T) {
 	}, time.Minute, time.Millisecond)
 }
 
-// TestWhatAClientGaveUpIsNotExecutedLater: it may have sent the same again, and somebody else
-// a newer value.
+// TestCanceledWriteIsNotExecutedLater checks that an abandoned write cannot overwrite a newer value.
 func TestWhatAClientGaveUpIsNotExecutedLater(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 2, 1, 2)

@@ -19,34 +19,33 @@ import (
 const (
 	defaultHeartbeat = 5 * time.Second
 	shortHeartbeat   = 100 * time.Millisecond
-	// longHeartbeat is how long a leader may be asked to wait for a change.
+	// maxHeartbeat bounds how long a leader may be asked to wait for a change.
 	longHeartbeat = time.Minute
-	// watchBytes is about how much one look into a partition brings along.
+	// watchBytes is the approximate size limit of one poll's response.
 	watchBytes = 256 << 10
-	// watchGrace is how much longer than the wait an answer may take: an election.
+	// watchGrace is added to a poll's timeout to allow for an election.
 	watchGrace = 5 * time.Second
 )
 
-// watch is a Watch that runs. A goroutine for each partition asks its leader for
-// changes, again and again from the last revision that it got; the leader holds the
-// request until there are some. Such a read is linearizable and finds its way to
-// whoever leads, so an election is nothing but a longer wait.
+// watch is a running Watch call. One goroutine per partition long-polls the partition's leader for changes after the
+// last revision it received. A poll is a linearizable read that is routed to the current leader, so an election only
+// delays it.
 //
-// When a partition is split, that is one of its changes, and the new partition's changes follow it.
+// A split appears as a change in the parent partition, after which the watch follows the child.
 type watch struct {
 	service   *service
 	request   *kvv1.WatchRequest
-	target    []byte       // the stored name of the key, or what those of all keys with the prefix begin with
-	user      *access.User // who watches, with the rights of the beginning
+	target    []byte       // the watched key or prefix, as a storage key
+	user      *access.User // the watching user, with its initial permissions
 	position  position
-	division  *ring.Division                // that the position was made for
-	stops     map[uint32]context.CancelFunc // end the goroutines, by partition
-	heard     map[uint32]bool               // the partitions that have answered since the last heartbeat
+	division  *ring.Division                // the partition layout that position refers to
+	stops     map[uint32]context.CancelFunc // by partition; each stops a polling goroutine
+	heard     map[uint32]bool               // partitions that have responded since the last heartbeat
 	heartbeat time.Duration
 	answers   chan watchAnswer
 }
 
-// watchAnswer is what a partition has told.
+// pollResult is a partition's response to one poll.
 type watchAnswer struct {
 	partition uint32
 	changes   *operations.Changes
@@ -59,7 +58,7 @@ func (s *service) Watch(ctx context.Context, r *kvv1.WatchRequest, stream *conne
 	return s.watch(ctx, r, stream.Send)
 }
 
-// unbuffered asks proxies such as nginx to pass each part of an answer on as it comes.
+// disableProxyBuffering asks proxies such as nginx to forward the response as it is written.
 func unbuffered(h http.Header) { h.Set("X-Accel-Buffering", "no") }
 
 // watch runs a watch until ctx ends or send fails.
@@ -84,14 +83,14 @@ func (s *service) watch(ctx context.Context, r *kvv1.WatchRequest, send func(*kv
 	return w.run(ctx, send)
 }
 
-// start follows a partition from a revision on.
+// start starts following a partition's changes after the given revision.
 func (w *watch) start(ctx context.Context, partition uint32, after uint64) {
 	ctx, stop := context.WithCancel(ctx)
 	w.stops[partition], w.position.revisions[partition] = stop, after
 	go w.follow(ctx, partition, after)
 }
 
-// newWatch checks a request.
+// newWatch validates a request and creates its watch.
 func (s *service) newWatch(r *kvv1.WatchRequest) (*watch, *connect.Error) {
 	t, ok := s.backend.Placement()
 	if !ok {
@@ -131,7 +130,7 @@ func (s *service) newWatch(r *kvv1.WatchRequest) (*watch, *connect.Error) {
 	return w, nil
 }
 
-// locate finds out in which partitions the keys of the watch are.
+// locate finds the partitions that hold the watched keys.
 func (w *watch) locate(t *node.Placement) {
 	w.division, w.position = t.Division, position{cluster: t.Map.ClusterID, revisions: map[uint32]uint64{}}
 	for _, p := range t.Division.InOrder() {
@@ -141,13 +140,13 @@ func (w *watch) locate(t *node.Placement) {
 	}
 }
 
-// isInOne tells whether all keys of the watch are in one partition.
+// isSinglePartition reports whether all watched keys are in one partition.
 func (w *watch) isInOne() bool {
 	_, isKey := w.request.GetTarget().(*kvv1.WatchRequest_Key)
 	return isKey || ring.IsWhole(w.target)
 }
 
-// at has the watch be about a key, or about all with a prefix.
+// setTarget sets the watched key or prefix.
 func (w *watch) at(target []byte) (err *connect.Error) {
 	if err = checkKey(target); err == nil {
 		w.target, err = w.service.stored(w.request.GetDatabase(), target)
@@ -155,7 +154,7 @@ func (w *watch) at(target []byte) (err *connect.Error) {
 	return err
 }
 
-// follow asks a partition for its changes until ctx ends.
+// follow polls a partition for changes until ctx is done.
 func (w *watch) follow(ctx context.Context, partition uint32, after uint64) {
 	request := operations.ChangesRequest{Partition: partition, After: after, Prefix: w.target, Bytes: watchBytes}
 	if _, ok := w.request.GetTarget().(*kvv1.WatchRequest_Key); ok {
@@ -170,8 +169,8 @@ func (w *watch) follow(ctx context.Context, partition uint32, after uint64) {
 	}
 }
 
-// tell asks until there is an answer, gives it to the watch and returns it; nil at the
-// end. While there is no leader the watch waits, and sends no heartbeat.
+// pollAndDeliver polls until it gets a result, delivers the result to the watch, and returns its changes. It returns
+// nil on error or when ctx is done. While the partition has no leader it retries, and the watch sends no heartbeats.
 func (w *watch) tell(ctx context.Context, r *operations.ChangesRequest) *operations.Changes {
 	for {
 		a := w.ask(ctx, r)
@@ -192,7 +191,7 @@ func (w *watch) tell(ctx context.Context, r *operations.ChangesRequest) *operati
 	}
 }
 
-// ask makes one request for changes.
+// poll sends one request for changes.
 func (w *watch) ask(ctx context.Context, r *operations.ChangesRequest) watchAnswer {
 	ctx, cancel := context.WithTimeout(ctx, r.Wait+watchGrace)
 	defer cancel()
@@ -217,7 +216,7 @@ func (w *watch) ask(ctx context.Context, r *operations.ChangesRequest) watchAnsw
 	return a
 }
 
-// watchError gives the errors that only a watch has their meaning.
+// watchError translates the error replies that are specific to watches.
 func watchError(reply []byte, r *operations.ChangesRequest, err *connect.Error) *connect.Error {
 	if oldest, ok := operations.Compacted(reply); ok {
 		return apiError(connect.CodeOutOfRange, &kvv1.ErrorDetail{
@@ -232,8 +231,8 @@ func watchError(reply []byte, r *operations.ChangesRequest, err *connect.Error) 
 	return err
 }
 
-// begin finds out where now is, in all partitions of the watch. If one is split meanwhile it begins anew. So from its
-// return on the watch hears of each split.
+// initPosition reads the current revision of every watched partition. It starts over if a partition splits meanwhile,
+// so the watch is guaranteed to see every later split.
 func (w *watch) begin(ctx context.Context) *connect.Error {
 	for {
 		for p := range w.position.revisions {
@@ -260,7 +259,7 @@ func (w *watch) begin(ctx context.Context) *connect.Error {
 	return nil
 }
 
-// wasSplit tells whether a partition of the watch has been split by the time of a division.
+// wasSplit reports whether a watched partition has split between the watch's layout and now.
 func (w *watch) wasSplit(now *ring.Division) bool {
 	for p := range w.position.revisions {
 		if now.Times[p] != w.division.Times[p] {
@@ -270,10 +269,10 @@ func (w *watch) wasSplit(now *ring.Division) bool {
 	return false
 }
 
-// goOn follows the partition that a split has made, from its beginning, if it has keys of the watch.
+// followSplit starts following the child of a split from its first revision, if it holds watched keys.
 func (w *watch) goOn(ctx context.Context, parent uint32, split *store.Change) {
 	if w.isInOne() {
-		// This node has sent the request, so it knows of the split.
+		// This node routed the poll, so it already knows about the split.
 		t, ok := w.service.backend.Placement()
 		if !ok || !slices.Contains(t.Division.Since(split.Into, 0), t.Partition(w.target)) {
 			return
@@ -285,17 +284,17 @@ func (w *watch) goOn(ctx context.Context, parent uint32, split *store.Change) {
 	w.start(ctx, split.Into, split.Revision)
 }
 
-// next waits for an answer, and ends the watch when the rights of its user change.
+// next waits for a poll result. It fails if the user's permissions change.
 func (w *watch) next(ctx context.Context) (watchAnswer, *connect.Error) {
 	for {
-		changed := w.service.rules.wait() // before the look: no change is missed
+		changed := w.service.rules.wait() // subscribe before checking, so that no change is missed
 		if err := w.same(ctx); err != nil {
 			return watchAnswer{}, err
 		}
 		select {
 		case a := <-w.answers:
 			if _, followed := w.position.revisions[a.partition]; !followed {
-				continue // its keys are elsewhere by now
+				continue // the watched keys have moved to a child partition
 			}
 			if a.err == nil {
 				a.err = w.same(ctx)
@@ -310,8 +309,8 @@ func (w *watch) next(ctx context.Context) (watchAnswer, *connect.Error) {
 	}
 }
 
-// run sends what the partitions tell. While nothing changes it sends heartbeats, each
-// only when every partition has been heard since the last one.
+// run sends the partitions' changes to the client. While nothing changes it sends heartbeats, but only once every
+// partition has responded since the previous one.
 func (w *watch) run(ctx context.Context, send func(*kvv1.WatchResponse) error) error {
 	if err := send(&kvv1.WatchResponse{ResumeToken: w.position.token()}); err != nil {
 		return err
@@ -338,7 +337,7 @@ func (w *watch) run(ctx context.Context, send func(*kvv1.WatchResponse) error) e
 	}
 }
 
-// take returns the changes of an answer that the user may see, and moves the position.
+// eventsFrom advances the position and returns the changes that the user is permitted to see.
 func (w *watch) take(ctx context.Context, a *watchAnswer) (events []*kvv1.Event) {
 	w.position.revisions[a.partition] = a.changes.Revision
 	may := shown{w.user, true}

@@ -15,29 +15,29 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// caller is who sent a request.
+// caller identifies the sender of a request.
 type caller struct {
-	user    *access.User // nil: nobody has logged in
+	user    *access.User // nil if not authenticated
 	address string
-	bare    bool // the request came without TLS
+	bare    bool // the request did not use TLS
 }
 
-// from is where the caller is, for the audit.
+// auditSource describes the caller's connection for the audit log.
 func (c caller) from() access.From {
 	return access.From{Address: c.address, Bare: c.bare, Context: "http", Client: func() string { return "addr=" + c.address }}
 }
 
 type callerKey struct{}
 
-// guarded serves those who may call at all, before a byte of their body is read, in whichever
-// form they speak. What a call needs is checked when it is executed: see userOf.
+// requireAuth authenticates each request before any of its body is read, and reports failures in the request's
+// protocol. Each call is authorized later, when it executes; see currentUser.
 func (s *service) guarded(next http.Handler) http.Handler {
 	if s.access == nil {
 		return next
 	}
 	inForm := connect.NewErrorWriter()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if _, known := r.Context().Value(callerKey{}).(caller); known { // Sessions knows who it is
+		if _, known := r.Context().Value(callerKey{}).(caller); known { // already authenticated by Sessions
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -47,17 +47,17 @@ func (s *service) guarded(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), callerKey{}, who)))
 		case strings.HasPrefix(r.URL.Path, "/"+kvv1connect.KVName+"/") && inForm.IsSupported(r):
 			w.Header().Set("WWW-Authenticate", challenge)
-			_ = inForm.Write(w, r, err) // the client has gone
+			_ = inForm.Write(w, r, err) // fails only if the client has disconnected
 		default:
 			writeError(w, err)
 		}
 	})
 }
 
-// challenge is how a client is asked for a login, in the field WWW-Authenticate.
+// challenge is the value of the WWW-Authenticate header.
 const challenge = `Basic realm="ringkv", charset="UTF-8"`
 
-// logIn returns who the header of a request says that the caller is.
+// authenticate identifies the caller from the request's Authorization header.
 func (s *service) logIn(r *http.Request) (caller, *connect.Error) {
 	users, who, authorization := s.access.Users(), caller{address: r.RemoteAddr, bare: r.TLS == nil}, r.Header.Get("Authorization")
 	if users == access.Closed() {
@@ -67,8 +67,8 @@ func (s *service) logIn(r *http.Request) (caller, *connect.Error) {
 	scheme, credentials, _ := strings.Cut(authorization, " ")
 	switch known := strings.ToLower(scheme); {
 	case known == "basic":
-		user, password, _ := r.BasicAuth()      // what cannot be read is no login
-		name = cmp.Or(user, access.DefaultName) // as AUTH with a password alone
+		user, password, _ := r.BasicAuth()      // malformed credentials fail to log in
+		name = cmp.Or(user, access.DefaultName) // like AUTH with only a password
 		who.user, ok = users.Login(name, password)
 	case known == "bearer":
 		token := strings.TrimSpace(credentials)
@@ -87,8 +87,8 @@ func (s *service) logIn(r *http.Request) (caller, *connect.Error) {
 	switch {
 	case ok:
 		s.audit.LoggedIn(who.user, who.from())
-	case users.Mode() != cluster.AccessOpen: // an open cluster takes whatever is sent
-		select { // who guesses has to wait
+	case users.Mode() != cluster.AccessOpen: // an open cluster ignores invalid credentials
+		select { // delay the response to slow down password guessing
 		case <-time.After(s.audit.LoginFailed(users, name, who.from())):
 		case <-r.Context().Done():
 		}
@@ -110,8 +110,7 @@ func noAuth() *connect.Error {
 		"token (Bearer)")
 }
 
-// userOf returns who calls, with the rights of this moment: they may have changed since the
-// request came.
+// currentUser returns the calling user with its current permissions, which may have changed since the request arrived.
 func (s *service) userOf(ctx context.Context) (*access.User, *connect.Error) {
 	if s.access == nil {
 		return access.Open().Anonymous(), nil

@@ -12,7 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// elementsAction is what is done with elements.
+// elementsAction is a kind of access to the elements of a key.
 type elementsAction int
 
 const (
@@ -22,8 +22,8 @@ const (
 	toIncrement
 )
 
-// elementCommands are the Redis commands that do the same, by type and action. Between their name and
-// what follows is the key.
+// elementCommands holds the equivalent Redis command for each type and action. The key is inserted after the command
+// name.
 var elementCommands = map[store.Kind][][]string{
 	store.Hash:      {{"hgetall"}, {"hset", "", ""}, {"hdel", ""}, {"hincrby", "", "1"}},
 	store.List:      {{"lrange", "0", "-1"}, {"rpush", ""}, {"lpop"}, {"lset", "0", ""}},
@@ -32,8 +32,8 @@ var elementCommands = map[store.Kind][][]string{
 	store.Stream:    {{"xrange", "-", "+"}, {"xadd", "*", "", ""}, {"xdel", "0-1"}, {"xadd", "*", "", ""}},
 }
 
-// mayWith says why the user may not do something with the elements of a key; nil: he may. While the type is not
-// known, store.String stands for it, and it is enough if he may with one of them.
+// checkElements returns why u may not perform the action on the key's elements, or nil. Pass store.String if the type
+// is not known yet; permission for any collection type then suffices.
 func mayWith(u *access.User, do elementsAction, kind store.Kind, key []byte) (denied *access.Denied) {
 	kinds := []store.Kind{kind}
 	if kind == store.String {
@@ -48,7 +48,7 @@ func mayWith(u *access.User, do elementsAction, kind store.Kind, key []byte) (de
 	return denied
 }
 
-// allowElements returns an error if the caller may not do something with the elements of a key: see mayWith.
+// authorizeElements returns an error if the caller may not perform the action on the key's elements. See checkElements.
 func (s *service) allowElements(ctx context.Context, do elementsAction, kind store.Kind, key []byte) *connect.Error {
 	u, err := s.userOf(ctx)
 	if err != nil {
@@ -57,8 +57,8 @@ func (s *service) allowElements(ctx context.Context, do elementsAction, kind sto
 	return s.refuse(ctx, mayWith(u, do, kind, key))
 }
 
-// allowChange returns an error if the caller may not make a change. Rights to delete depend on the type, so the
-// change gets the one for which they were checked.
+// authorizeChange returns an error if the caller may not apply op. Permission to delete depends on the key's type, so
+// it restricts a delete to the type that was checked.
 func (s *service) allowChange(ctx context.Context, key []byte, op *operations.ElementsOp) *connect.Error {
 	u, err := s.userOf(ctx)
 	if err != nil || u.Unrestricted() {
@@ -90,8 +90,8 @@ func (s *service) allowChange(ctx context.Context, key []byte, op *operations.El
 	return s.refuse(ctx, denied)
 }
 
-// typeToDelete returns the type that a key has. If there is no such key it is one from which the user may delete: so
-// nothing else is deleted if the key is made meanwhile.
+// typeToDelete returns the key's type. If the key does not exist, it returns a type that u may delete from, so that a
+// concurrently created key of a forbidden type is not affected.
 func (s *service) typeToDelete(ctx context.Context, u *access.User, key []byte) (store.Kind, *connect.Error) {
 	result, _, err := s.readElements(ctx, key, operations.ElementsQuery{Count: 1}, 0)
 	if err == nil {

@@ -15,9 +15,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// Each call needs the rights of the Redis command that does the same.
+// Each API call requires the permissions of the equivalent Redis command.
 
-// may says why the user may not execute a Redis command; nil: he may.
+// checkCommand returns why u may not run a Redis command, or nil.
 func may(u *access.User, words ...string) *access.Denied {
 	if u.Unrestricted() {
 		return nil
@@ -27,7 +27,7 @@ func may(u *access.User, words ...string) *access.Denied {
 	return denied
 }
 
-// mayDo says why the user may not execute an operation; nil: he may.
+// checkOp returns why u may not execute op, or nil.
 func mayDo(u *access.User, op *operations.Op) (denied *access.Denied) {
 	key := string(nameOf(op.Key))
 	switch op.Kind {
@@ -46,7 +46,7 @@ func mayDo(u *access.User, op *operations.Op) (denied *access.Denied) {
 	return denied
 }
 
-// refuse makes an error of why a user may not do something; nil: he may.
+// permissionError records a denial in the audit log and converts it to an API error. It returns nil if denied is nil.
 func (s *service) refuse(ctx context.Context, denied *access.Denied) *connect.Error {
 	if denied == nil {
 		return nil
@@ -56,7 +56,7 @@ func (s *service) refuse(ctx context.Context, denied *access.Denied) *connect.Er
 	return apiError(connect.CodePermissionDenied, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_NOPERM}, "%s", strings.TrimPrefix(denied.Error(), "NOPERM "))
 }
 
-// allow returns an error if the caller may not execute one of the operations.
+// authorize returns an error unless the caller may execute all of ops.
 func (s *service) allow(ctx context.Context, ops ...operations.Op) *connect.Error {
 	u, err := s.userOf(ctx)
 	if err != nil || u.Unrestricted() {
@@ -70,7 +70,7 @@ func (s *service) allow(ctx context.Context, ops ...operations.Op) *connect.Erro
 	return nil
 }
 
-// allowCommand returns an error if the caller may not execute a Redis command.
+// authorizeCommand returns an error if the caller may not run a Redis command.
 func (s *service) allowCommand(ctx context.Context, words ...string) *connect.Error {
 	u, err := s.userOf(ctx)
 	if err != nil {
@@ -79,14 +79,14 @@ func (s *service) allowCommand(ctx context.Context, words ...string) *connect.Er
 	return s.refuse(ctx, may(u, words...))
 }
 
-// shown tells of which keys a user may know, and with values also what they hold.
+// keyFilter selects the keys that a user may list or, if values is set, read.
 type shown struct {
 	user   *access.User
 	values bool
 }
 
-// shownTo returns what a list of many keys may have for the caller, or why he may ask for none.
-// It is good for this moment.
+// keyFilterFor returns a filter for the caller's current permissions, or an error if the caller may not list keys.
+// Permissions can change, so the filter must not be retained.
 func (s *service) shownTo(ctx context.Context, values bool) (shown, *connect.Error) {
 	u, err := s.userOf(ctx)
 	if err == nil {
@@ -98,7 +98,7 @@ func (s *service) shownTo(ctx context.Context, values bool) (shown, *connect.Err
 	return shown{u, values}, err
 }
 
-// mayRun says why there is no key with which the user may execute a command; nil: there is one.
+// checkCommandAnyKey returns why u may not run a command on any key at all, or nil.
 func mayRun(u *access.User, name string) *access.Denied {
 	if denied := may(u, name, ""); denied != nil && denied.Reason != access.ReasonKey {
 		return denied
@@ -119,7 +119,7 @@ func (s shown) has(key []byte, holds store.Kind) bool {
 	return s.user.MayRead(key)
 }
 
-// mayWatch returns who watches, or why he may not.
+// authorizeWatch returns the calling user, and an error if the user may not start the watch.
 func (s *service) mayWatch(ctx context.Context, r *kvv1.WatchRequest) (*access.User, *connect.Error) {
 	if _, one := r.GetTarget().(*kvv1.WatchRequest_Key); !one {
 		all, err := s.shownTo(ctx, true)
@@ -132,8 +132,8 @@ func (s *service) mayWatch(ctx context.Context, r *kvv1.WatchRequest) (*access.U
 	return u, err
 }
 
-// same returns an error if the user of a watch is gone or has other rights than at its
-// beginning: what he saw until then is not what he would see now.
+// checkUserUnchanged returns an error if the watch's user has been deleted or its permissions have changed, because the
+// events sent so far were filtered under the old permissions.
 func (w *watch) same(ctx context.Context) *connect.Error {
 	now, err := w.service.userOf(ctx)
 	if err != nil || now == w.user {
@@ -146,10 +146,10 @@ func (w *watch) same(ctx context.Context) *connect.Error {
 	return nil
 }
 
-// signal wakes all who wait for it.
+// signal is a reusable broadcast notification.
 type signal struct {
 	mu sync.Mutex
-	c  chan struct{} // is closed when it is sent; nil if nobody has waited since; guarded by mu
+	c  chan struct{} // closed by send; nil if there are no waiters; guarded by mu
 }
 
 func (s *signal) wait() <-chan struct{} {

@@ -27,7 +27,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node"
 )
 
-// keeper is a node whose users the test changes.
+// userBackend is a node whose users are controlled by the test.
 type keeper struct {
 	*node.Node
 	t     *testing.T
@@ -44,7 +44,7 @@ func (k *keeper) ChangeUsers(_ context.Context, c cluster.ChangeUsers) (*cluster
 	if err != nil {
 		return nil, err
 	}
-	// As on other nodes: nothing of the users before is in it.
+	// Round-trip through the encoding, as on other nodes, so that nothing is shared with the old user list.
 	if next, err = access.Decode(next.Encode()); err != nil {
 		return nil, err
 	}
@@ -55,14 +55,14 @@ func (k *keeper) ChangeUsers(_ context.Context, c cluster.ChangeUsers) (*cluster
 	return next.Status(), nil
 }
 
-// set makes a user of rules, who is on and has his name as password.
+// setUser creates an enabled user with the given rules, whose password is its name.
 func (k *keeper) set(name string, rules ...string) {
 	k.t.Helper()
 	_, err := k.ChangeUsers(k.t.Context(), cluster.ChangeUsers{Set: []cluster.SetUser{{Name: name, Rules: append([]string{"reset", "on", ">" + name}, rules...)}}})
 	require.NoError(k.t, err)
 }
 
-// startGuarded starts a node that has users, and is open at first.
+// startWithUsers starts a node that supports users and initially requires no login.
 func startGuarded(t *testing.T) (*seat, *keeper) {
 	s := startCluster(t, 1, 4, 1)[0]
 	k := &keeper{Node: s.node, t: t, audit: access.NewAudit(slog.New(slog.DiscardHandler))}
@@ -80,7 +80,7 @@ func basic(user, password string) string {
 	return "Basic " + base64.StdEncoding.EncodeToString([]byte(user+":"+password))
 }
 
-// as returns a context whose calls say who makes them.
+// withAuth returns a context whose calls send the given Authorization header.
 func as(ctx context.Context, authorization string) context.Context {
 	ctx, info := connect.NewClientContext(ctx)
 	if authorization != "" {
@@ -89,7 +89,7 @@ func as(ctx context.Context, authorization string) context.Context {
 	return ctx
 }
 
-// first returns the error with which a stream begins.
+// firstStreamError returns the error from opening a stream or receiving its first message.
 func first[T any](stream *connect.ServerStreamForClient[T], err error) error {
 	if err == nil && !stream.Receive() {
 		err = stream.Err()
@@ -103,8 +103,8 @@ func putOpOf(key, value string) *kvv1.Operation {
 	return &kvv1.Operation{Operation: &kvv1.Operation_Put{Put: put(key, value)}}
 }
 
-// TestTheSameRightsCountForEveryCallInEveryForm: who may do what, as plain HTTP, Connect, gRPC
-// and gRPC-Web. A call that the table lacks fails it.
+// TestPermissionsApplyToEveryCallAndProtocol checks each call as each user over REST, Connect, gRPC and gRPC-Web. It
+// fails if a service method is missing from the table.
 func TestTheSameRightsCountForEveryCallInEveryForm(t *testing.T) {
 	s, k := startGuarded(t)
 	k.set("all", "~*", "+@all")
@@ -119,8 +119,8 @@ func TestTheSameRightsCountForEveryCallInEveryForm(t *testing.T) {
 	}
 	calls := map[string]struct {
 		call func(kvv1connect.KVClient, context.Context) error
-		rest string // method and path, if there is one
-		may  string // those of the first four
+		rest string // the equivalent REST request, if any
+		may  string // which of the first four callers are permitted
 	}{
 		"Get": {func(kv kvv1connect.KVClient, ctx context.Context) error { return second(kv.Get(ctx, get("app:k"))) }, "GET /v1/keys/app:k", "all reader"},
 		"Put": {func(kv kvv1connect.KVClient, ctx context.Context) error {
@@ -187,7 +187,7 @@ func TestTheSameRightsCountForEveryCallInEveryForm(t *testing.T) {
 				if who.name == "nobody" || who.name == "scheme" {
 					reason = kvv1.Reason_REASON_NOAUTH
 				} else if name != "Get" {
-					continue // who tries more often has to wait
+					continue // repeated failures would be throttled
 				}
 			case !strings.Contains(c.may, who.name):
 				code, reason, status = connect.CodePermissionDenied, kvv1.Reason_REASON_NOPERM, http.StatusForbidden
@@ -225,7 +225,7 @@ func TestTheSameRightsCountForEveryCallInEveryForm(t *testing.T) {
 	require.Equal(t, http.StatusOK, resp.StatusCode, "it says nothing")
 }
 
-// TestAnOpenClusterTakesEverybody: as before there were users, whatever is sent.
+// TestOpenClusterAcceptsAnyCredentials checks that invalid credentials are ignored while the cluster is open.
 func TestAnOpenClusterTakesEverybody(t *testing.T) {
 	s, k := startGuarded(t)
 	for _, revision := range []int{0, 1} {
@@ -246,8 +246,8 @@ func TestAnOpenClusterTakesEverybody(t *testing.T) {
 	require.Equal(t, http.StatusUnauthorized, resp.StatusCode, "Optional checks the logins that there are")
 }
 
-// TestANodeThatDoesNotKnowTheUsersSendsClientsElsewhere: no password would be right there, and
-// clients must not take theirs for wrong.
+// TestNodeWithoutUserListIsUnavailable checks that such a node does not tell clients that their passwords are wrong,
+// although it cannot verify any.
 func TestANodeThatDoesNotKnowTheUsersSendsClientsElsewhere(t *testing.T) {
 	s, k := startGuarded(t)
 	k.users.Store(access.Closed())
@@ -271,7 +271,7 @@ func TestATokenAndAPasswordAloneLogIn(t *testing.T) {
 	}
 }
 
-// TestWhoMayNotCallSendsNoBody: the answer comes while nothing but the header was sent.
+// TestUnauthorizedRequestRejectedBeforeBody sends only the headers and expects a response.
 func TestWhoMayNotCallSendsNoBody(t *testing.T) {
 	s, k := startGuarded(t)
 	k.set("default", "~*", "+@all")
@@ -290,7 +290,7 @@ func TestWhoMayNotCallSendsNoBody(t *testing.T) {
 	}
 }
 
-// TestWhoGuessesWaits: and is found in the account that all ports of a node share.
+// TestFailedLoginsAreThrottled also checks that failures are counted in the node's shared audit log.
 func TestWhoGuessesWaits(t *testing.T) {
 	s, k := startGuarded(t)
 	k.set("default", "~*", "+@all")
@@ -320,7 +320,7 @@ func TestNothingOfABatchIsExecutedThatIsNotAllowedAsAWhole(t *testing.T) {
 	require.NoError(t, err)
 	require.Zero(t, size.Keys)
 
-	// What a write tells of the value before is for who may read it, and so are conditions.
+	// Returning the previous value requires read permission, and conditions must not reveal whether a key exists.
 	_, err = s.kv.Put(ctx, put("drop:1", "x"))
 	require.NoError(t, err)
 	_, err = s.kv.Put(ctx, with(put("drop:1", "x"), func(r *kvv1.PutRequest) { r.ReturnPrevious = true }))
@@ -335,7 +335,7 @@ func TestNothingOfABatchIsExecutedThatIsNotAllowedAsAWhole(t *testing.T) {
 	}
 }
 
-// TestListsShowOnlyWhatTheUserMayRead: all of it, in pages of any size.
+// TestDumpReturnsOnlyReadableKeys checks that all readable keys and no others are returned, for several page sizes.
 func TestListsShowOnlyWhatTheUserMayRead(t *testing.T) {
 	s, k := startGuarded(t)
 	var ops []*kvv1.Operation
@@ -373,7 +373,7 @@ func TestListsShowOnlyWhatTheUserMayRead(t *testing.T) {
 	}
 }
 
-// TestAWatchEndsWithTheRightsThatItBeganWith: and goes on where it was, if they are enough.
+// TestWatchEndsWhenPermissionsChange also checks that the watch can resume under the new permissions.
 func TestAWatchEndsWithTheRightsThatItBeganWith(t *testing.T) {
 	s, k := startGuarded(t)
 	k.set("default", "~*", "+@all")
@@ -384,7 +384,7 @@ func TestAWatchEndsWithTheRightsThatItBeganWith(t *testing.T) {
 		_, err := s.kv.Put(all, put(key, "x"))
 		require.NoError(t, err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second) // or a watch that goes on has no end
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second) // in case the watch fails to end
 	defer cancel()
 	watch := func(token []byte) *watcher {
 		r := watchPrefix("")
@@ -402,7 +402,7 @@ func TestAWatchEndsWithTheRightsThatItBeganWith(t *testing.T) {
 	write("secret")
 	write("joe:1")
 	require.Equal(t, "joe:1", string(w.next(1)[0].Item.Key))
-	k.set("other", "~*", "+@all") // is no business of his
+	k.set("other", "~*", "+@all") // does not affect joe's watch
 	write("joe:2")
 	require.Equal(t, "joe:2", string(w.next(1)[0].Item.Key))
 

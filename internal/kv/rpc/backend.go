@@ -7,16 +7,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Backend is the node behind the API; *node.Node is one.
+// Backend is the node behind the API. It is implemented by *node.Node.
 type Backend interface {
-	// ID names the node.
+	// ID returns the node's ID.
 	ID() cluster.NodeID
-	// Submit takes calls and completes each later, on any goroutine.
+	// Submit starts the calls. Each completes asynchronously, on any goroutine.
 	Submit(calls []*command.Call)
-	// Placement returns what the node knows of its cluster, or false if it belongs to
-	// none yet.
+	// Placement returns the node's view of the cluster, or false if it has not joined one.
 	Placement() (*node.Placement, bool)
-	// Layout says which databases are whole.
+	// Layout reports which databases are single-partition.
 	Layout() ring.Layout
 }
 

@@ -12,13 +12,14 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// An empty element takes two or three bytes in a request and over a hundred once it is parsed, so elements are counted first.
+// An empty element takes two or three bytes on the wire but over a hundred once parsed. To bound memory use, elements
+// are counted before parsing.
 
 const (
-	// maxListed is how many elements the lists of one request may have together. It is above MaxOperations, so that a request
-	// that is only a little too long gets the more precise error of its call.
+	// maxListElements limits the total number of list elements in a request. It exceeds MaxOperations so that a
+	// slightly oversized request gets its handler's more precise error.
 	maxListed = 2 * MaxOperations
-	// maxNesting is how deep a request may be nested.
+	// maxNesting limits the nesting depth of a request.
 	maxNesting = 100
 )
 
@@ -28,7 +29,7 @@ var (
 	errTooDeep = fmt.Errorf("the request is nested more than %d levels deep", maxNesting)
 )
 
-// jsonCounter counts the array elements of a JSON text that it is given in pieces. It leaves syntax errors to the parser.
+// jsonCounter incrementally counts the array elements in a JSON text. It leaves syntax errors to the parser.
 type jsonCounter struct {
 	listed            int
 	depth             int
@@ -65,7 +66,7 @@ func (c *jsonCounter) count(text []byte) error {
 	return nil
 }
 
-// countedJSON reads a JSON text, and fails when that has too many elements.
+// countedJSON is a reader that fails once the JSON text has too many elements.
 type countedJSON struct {
 	io.Reader
 	counter jsonCounter
@@ -80,7 +81,8 @@ func (r *countedJSON) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// countProto adds the elements of the repeated fields of an encoded message to listed. It leaves malformed input to the parser.
+// countProto adds the number of elements in an encoded message's repeated fields to count. It leaves malformed input to
+// the parser.
 func countProto(b []byte, message protoreflect.MessageDescriptor, depth int, listed *int) error {
 	if depth > maxNesting {
 		return errTooDeep
@@ -133,7 +135,7 @@ func (protoCodec) Name() string { return "proto" }
 // Marshal implements connect.Codec.
 func (c protoCodec) Marshal(message any) ([]byte, error) { return c.MarshalAppend(nil, message) }
 
-// MarshalAppend lets Connect use its buffers again.
+// MarshalAppend lets Connect reuse its buffers.
 func (protoCodec) MarshalAppend(dst []byte, message any) ([]byte, error) {
 	return proto.MarshalOptions{}.MarshalAppend(dst, message.(proto.Message))
 }
@@ -141,7 +143,7 @@ func (protoCodec) MarshalAppend(dst []byte, message any) ([]byte, error) {
 // Unmarshal implements connect.Codec.
 func (protoCodec) Unmarshal(b []byte, message any) error {
 	m, listed := message.(proto.Message), 0
-	if len(b) > 2*maxNesting { // a shorter one can be neither too long nor too deep
+	if len(b) > 2*maxNesting { // shorter messages cannot exceed either limit
 		if err := countProto(b, m.ProtoReflect().Descriptor(), 0, &listed); err != nil {
 			return err
 		}
@@ -152,7 +154,7 @@ func (protoCodec) Unmarshal(b []byte, message any) error {
 	return nil
 }
 
-// jsonCodec is the JSON encoding under one of its names.
+// jsonCodec is the JSON encoding. Its value is the codec's name.
 type jsonCodec string
 
 // Name implements connect.Codec.
@@ -161,7 +163,7 @@ func (c jsonCodec) Name() string { return string(c) }
 // Marshal implements connect.Codec.
 func (c jsonCodec) Marshal(message any) ([]byte, error) { return c.MarshalAppend(nil, message) }
 
-// MarshalAppend lets Connect use its buffers again.
+// MarshalAppend lets Connect reuse its buffers.
 func (jsonCodec) MarshalAppend(dst []byte, message any) ([]byte, error) {
 	return protojson.MarshalOptions{}.MarshalAppend(dst, message.(proto.Message))
 }

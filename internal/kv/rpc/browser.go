@@ -11,14 +11,14 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 )
 
-// GuardBrowsers keeps web pages of other sites from using a node through the browser of
-// somebody who can reach it. Programs notice nothing of it. A browser's request is refused
+// GuardBrowsers prevents other websites from reaching a node through a user's browser. Other clients are unaffected. It
+// rejects a browser request that
 //
-//   - if it would change something and comes from a page of another origin;
-//   - if it calls the node by a name that is not known to be the node's: the owner of a
-//     name can let it lead to any address, and then his pages are of the same origin.
+//   - is cross-origin and would modify state (cross-site request forgery), or
+//   - addresses the node by an unknown host name (DNS rebinding: a name's owner
+//     can point it at any address, which makes the owner's pages same-origin).
 //
-// Known names are localhost and advertisedHost; an IP address is always fine.
+// The known names are localhost and advertisedHost. IP addresses are always accepted.
 func GuardBrowsers(next http.Handler, advertisedHost string) http.Handler {
 	origins := http.NewCrossOriginProtection()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -38,15 +38,14 @@ func forbidden(format string, args ...any) *connect.Error {
 	return apiError(connect.CodePermissionDenied, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_INVALID}, format, args...)
 }
 
-// fromBrowser tells whether a browser sent the request. To a name without HTTPS browsers
-// send reads of the same origin without the two headers made for this, but always say who
-// they are and which language they want; programs that do both are rare.
+// fromBrowser reports whether a browser sent the request. Over plain HTTP, browsers omit Origin and Sec-Fetch-Site on
+// same-origin reads, but they always send a Mozilla User-Agent and Accept-Language. Other clients rarely send both.
 func fromBrowser(r *http.Request) bool {
 	return r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" ||
 		strings.HasPrefix(r.UserAgent(), "Mozilla/") && r.Header.Get("Accept-Language") != ""
 }
 
-// knownHost tells whether the Host header names the node itself.
+// knownHost reports whether the Host header names this node.
 func knownHost(header, advertised string) bool {
 	host, _, err := net.SplitHostPort(header)
 	if err != nil {

@@ -8,10 +8,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/backup"
 )
 
-// A node that shows the cluster to somebody asks the others for what it cannot know itself, at GET /peer/console on the
-// peer port. What it asks for and is told is the business of internal/console.
+// A node that serves the console collects data from the other nodes with GET /peer/console on the peer port. The query
+// and the response are defined by internal/console.
 
-// NewReportHandler serves other nodes with what report returns.
+// NewReportHandler returns a handler that serves the result of report to other nodes.
 func NewReportHandler[R any](host backup.Host, report func(ctx context.Context, query url.Values) (R, error)) http.Handler {
 	return forThisNode(host, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := report(r.Context(), r.URL.Query())
@@ -19,7 +19,7 @@ func NewReportHandler[R any](host backup.Host, report func(ctx context.Context, 
 	}))
 }
 
-// Report asks for the node's report.
+// Report fetches the peer's console report.
 func (p Peer) Report(ctx context.Context, query url.Values, into any) error {
 	return p.do(ctx, http.MethodGet, "console?"+query.Encode(), nil, into)
 }

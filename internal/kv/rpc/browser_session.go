@@ -15,9 +15,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Sessions let people use a node with a browser: a form asks them for name and password once,
-// and then a cookie says who they are. The node alone knows the sessions, so they end with it.
-// A cookie counts on the paths of Guard only; the API that programs use does not know it.
+// Sessions authenticates browser users: they log in once with a name and password, and are then identified by a cookie.
+// Sessions are local to the node and do not survive a restart. The cookie is honored only by handlers wrapped with
+// Guard, not by the public API.
 type Sessions struct {
 	service *service
 	cookie  string
@@ -33,27 +33,28 @@ type session struct {
 }
 
 const (
-	sessionIdle  = time.Hour // an open page is never idle
+	sessionIdle  = time.Hour // an open page keeps its session active
 	sessionLife  = 12 * time.Hour
 	maxSessions  = 1000
 	maxLoginBody = 64 << 10
 )
 
-// NewSessions returns the sessions of a node. Nodes on one host share cookies, so each has a name of its own.
+// NewSessions returns the session store for a node. The cookie name includes the node ID, because nodes on one host
+// share cookies.
 func NewSessions(id cluster.NodeID, keeper access.Keeper, audit *access.Audit) *Sessions {
 	return &Sessions{
 		service: &service{access: keeper, audit: audit}, cookie: "ringkv-" + id.Short(), now: time.Now, open: map[string]*session{},
 	}
 }
 
-// whoJSON says who somebody is. Without a login, it tells whether there has to be one, or can be.
+// sessionJSON names the logged-in user or, if there is none, says whether a login is required or possible.
 type whoJSON struct {
 	User     string `json:"user,omitempty"`
 	Needed   bool   `json:"needed"`
 	Possible bool   `json:"possible,omitempty"`
 }
 
-// ServeHTTP says who asks (GET), logs in with a JSON body of user and password (POST) and logs out (DELETE).
+// ServeHTTP returns the current user (GET), logs in with a JSON body of user and password (POST), or logs out (DELETE).
 func (s *Sessions) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	switch r.Method {
@@ -88,10 +89,10 @@ func (s *Sessions) logIn(w http.ResponseWriter, r *http.Request) {
 	r.SetBasicAuth(cmp.Or(given.User, access.DefaultName), given.Password)
 	who, err := s.service.logIn(r)
 	if err != nil {
-		writeJSON(w, http.StatusUnauthorized, errorOf(err)) // without a challenge, for which browsers show a form of their own
+		writeJSON(w, http.StatusUnauthorized, errorOf(err)) // no challenge, or browsers would show their own login dialog
 		return
 	}
-	if who.user == nil { // an open cluster serves programs with a wrong password, but people want to know
+	if who.user == nil { // an open cluster ignores a wrong password, but the login form should report it
 		select {
 		case <-time.After(s.service.audit.LoginFailed(s.service.access.Users(), given.User, who.from())):
 		case <-r.Context().Done():
@@ -109,7 +110,8 @@ func (s *Sessions) logIn(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, whoJSON{User: who.user.Name()})
 }
 
-// makeRoom ends sessions that are over, and the one unused for longest if there are too many. The caller holds mu.
+// evict removes expired sessions and, if the limit is still reached, the least recently used one. The caller must hold
+// mu.
 func (s *Sessions) makeRoom() {
 	now, oldest := s.now(), ""
 	for value, open := range s.open {
@@ -128,7 +130,7 @@ func (s *session) over(now time.Time) bool {
 	return now.Sub(s.used) > sessionIdle || now.Sub(s.began) > sessionLife
 }
 
-// setCookie sends a cookie that ends with the browser, and that no script and no other site can use; without a value it goes.
+// setCookie sets a session cookie that scripts and other sites cannot use. An empty value deletes the cookie.
 func (s *Sessions) setCookie(w http.ResponseWriter, r *http.Request, value string) {
 	c := &http.Cookie{Name: s.cookie, Value: value, Path: ConsolePath, HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteStrictMode}
 	if value == "" {
@@ -137,7 +139,7 @@ func (s *Sessions) setCookie(w http.ResponseWriter, r *http.Request, value strin
 	http.SetCookie(w, c)
 }
 
-// userOf returns whose session a request belongs to, with the rights of this moment; nil: there is none.
+// userOf returns the user of the request's session with its current permissions, or nil if there is no valid session.
 func (s *Sessions) userOf(r *http.Request) *access.User {
 	c, err := r.Cookie(s.cookie)
 	if err != nil {
@@ -158,11 +160,11 @@ func (s *Sessions) userOf(r *http.Request) *access.User {
 	return user
 }
 
-// ConsolePath is where a node serves its console, and the only place where its cookies count.
+// ConsolePath is the path of the console. Session cookies are scoped to it.
 const ConsolePath = "/console/"
 
-// Guard lets through to next, as who they are, people that have logged in or need no login. With the words of a Redis
-// command, only those who may run it.
+// Guard passes a request to next, with its user in the context, if it has a valid session or no login is required. If
+// words is not empty, the user must also be permitted to run that Redis command.
 func (s *Sessions) Guard(next http.Handler, words ...string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx := context.WithValue(r.Context(), callerKey{}, caller{user: s.userOf(r), address: r.RemoteAddr, bare: r.TLS == nil})
@@ -182,7 +184,7 @@ func (s *Sessions) Guard(next http.Handler, words ...string) http.Handler {
 	})
 }
 
-// May tells whether who sent a request that Guard has let through may run a Redis command, too.
+// CanRun reports whether the user of a request that passed Guard may run a Redis command.
 func (s *Sessions) May(ctx context.Context, words ...string) bool {
 	user, err := s.service.userOf(ctx)
 	return err == nil && may(user, words...) == nil

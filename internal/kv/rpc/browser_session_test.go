@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestPeopleLogInWithACookie: it gives them the rights of the user, for as long as he has them, and only where the
-// console is.
+// TestSessionCookieLogin checks that a session has the user's current permissions and is valid only under the console
+// path.
 func TestPeopleLogInWithACookie(t *testing.T) {
 	_, k := startGuarded(t)
 	api := NewAPIServer(k, k.audit).Handler

@@ -23,19 +23,18 @@ import (
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
-// maxAnswer bounds an answer, after it was unpacked: the status of a node with copies of
-// 16,384 partitions is well below.
+// maxResponseBytes limits a decompressed response. The status of a node with 16,384 replicas is much smaller.
 const maxAnswer = 64 << 20
 
-// Client is a cluster.Admin on another machine. It believes no address: who answers there
-// may be anybody. So it follows no redirect, reads no more than maxAnswer bytes, and
-// repeats nothing that does not come from a node (see remoteError).
+// Client implements cluster.Admin for a remote node. It does not trust the address, where any server may respond: it
+// follows no redirects, reads at most maxResponseBytes, and never quotes a response that is not from a node (see
+// remoteError).
 type Client struct {
 	base   string
-	path   string // that all calls have in common
+	path   string // prefix of all request paths
 	header http.Header
 	http   *http.Client
-	// compress: the node's last answer offered to take compressed requests.
+	// compress is true if the node's last response advertised support for compressed requests.
 	compress atomic.Bool
 }
 
@@ -46,13 +45,12 @@ var (
 	_ cluster.UserAdmin      = (*Client)(nil)
 )
 
-// NewClient talks to the peer port at address (host:port). Calls end with their
-// context; a connection is given up after two seconds.
+// NewClient returns a client for the peer port at address (host:port). Calls are bounded by their context, and dialing
+// times out after two seconds.
 func NewClient(address string) *Client { return newClient("http", address, new(http.Transport)) }
 
-// NewTLSClient is NewClient for who has a certificate. config returns with what to dial
-// (pki.ClientConfig), and is asked for every connection. A node that does not speak TLS is
-// talked to without if plain, which is asked as well, says so; nil never does.
+// NewTLSClient is like NewClient but uses TLS. It calls config (see pki.ClientConfig) for every connection. If the node
+// does not support TLS, the client falls back to plaintext only if plain is not nil and returns true.
 func NewTLSClient(address string, config func() *tls.Config, plain func() bool) *Client {
 	return newClient("https", address, &http.Transport{
 		DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -91,7 +89,7 @@ func (c *Client) Status(ctx context.Context) (*cluster.NodeStatus, error) {
 	return &s, nil
 }
 
-// Key implements cluster.KeyInspector. Any bytes are fine.
+// Key implements cluster.KeyInspector. The key may contain arbitrary bytes.
 func (c *Client) Key(ctx context.Context, key []byte) (*cluster.KeyStatus, error) {
 	var s cluster.KeyStatus
 	if err := c.do(ctx, http.MethodGet, "key?key="+url.QueryEscape(string(key)), nil, &s); err != nil {
@@ -202,7 +200,7 @@ func (c *Client) do(ctx context.Context, method, name string, body, into any) er
 	}
 	defer resp.Body.Close()
 	c.compress.Store(offered(resp.Header))
-	b, err = io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1)) // to the end, or the connection is not used again
+	b, err = io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1)) // read to EOF so that the connection is reused
 	switch {
 	case err != nil:
 		return err
@@ -225,8 +223,8 @@ func notOfANode(resp *http.Response) error {
 	return fmt.Errorf("%w (status %d)", errNotOfANode, resp.StatusCode)
 }
 
-// remoteError brings an error of a node back with its identity. Other programs have errors
-// in JSON as well, but only a node's answers offer to take compressed requests.
+// remoteError reconstructs a node's error so that errors.Is works on it. Other servers also return JSON errors, so a
+// node is recognized by its Accept-Encoding response header.
 func remoteError(resp *http.Response, body []byte) error {
 	var e errorBody
 	if !offered(resp.Header) || json.Unmarshal(body, &e) != nil || e.Error == "" {
@@ -245,7 +243,7 @@ func remoteError(resp *http.Response, body []byte) error {
 	return errors.New(text)
 }
 
-// remote is an error of another process: its text, and what it is.
+// kindError is a remote error's message together with the sentinel error that it wraps.
 type remote struct {
 	text string
 	kind error
@@ -257,16 +255,16 @@ func (e *remote) Unwrap() error { return e.kind }
 // Strings from a node end up in logs, conditions and terminals, so their length in bytes is limited.
 const (
 	maxText = 256
-	// maxMessage is for errors, which may quote a URL and an object store's response before they say what to do.
+	// maxMessage is the limit for errors, which may quote a URL and an object store's response before the remedy.
 	maxMessage = 4096
 )
 
-// showable truncates the strings of a response to limit and makes them printable. Fields with the tag `display:"long"` get the
-// limit maxMessage. Those with `display:"-"` are data for programs, and are left unchanged.
+// sanitize truncates the strings of a response to limit and makes them printable. Fields tagged `display:"long"` use
+// the limit maxMessage. Fields tagged `display:"-"` are machine-readable data and are left unchanged.
 func showable(v reflect.Value, limit int) {
 	switch v.Kind() {
 	case reflect.Pointer:
-		showable(v.Elem(), limit) // of nil it is the zero Value, of kind Invalid
+		showable(v.Elem(), limit) // nil yields the zero Value, which is ignored
 	case reflect.Struct:
 		for i := range v.NumField() {
 			switch v.Type().Field(i).Tag.Get("display") {

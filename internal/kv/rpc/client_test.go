@@ -13,8 +13,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// TestWhatIsNoNodeIsNeitherFollowedNorQuoted: whoever names an address must not learn
-// through error messages what is served there, or wherever that leads.
+// TestClientNeitherFollowsNorQuotesNonNodes checks that a user who controls the address cannot use error messages to
+// read what is served there or at a redirect target.
 func TestWhatIsNoNodeIsNeitherFollowedNorQuoted(t *testing.T) {
 	const secret = "hunter2"
 	endless, err := compress(bytes.Repeat([]byte(" "), maxAnswer+1))

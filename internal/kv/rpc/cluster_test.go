@@ -24,16 +24,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// seat is a real node of a test cluster, with its peer port and its API on the
-// loopback interface.
+// testNode is a real node in a test cluster, with its peer port and API on the loopback interface.
 type seat struct {
 	t         *testing.T
 	name, dir string
 	peer, api string
 	node      *node.Node
-	keeper    *backup.Keeper // which looks after backups while its Run runs
+	keeper    *backup.Keeper // manages backups only while its Run method runs
 	open      func(cluster.BackupPlace) (bucket.Bucket, error)
-	listeners []net.Listener // for the first start: who gives a port back may not get it again
+	listeners []net.Listener // held for the first start, so that nothing else takes the ports
 	servers   []*http.Server
 	kv        kvv1connect.KVClient
 }
@@ -58,9 +57,9 @@ func (s *seat) start() {
 	open := func(p cluster.BackupPlace) (bucket.Bucket, error) { return s.open(p) }
 	n, err := node.Open(node.Options{
 		FS: vfs.OS{}, Dir: s.dir, Name: s.name, PeerAddress: s.peer, RESPAddress: s.name + ":6379", HTTPAddress: s.api,
-		CallTimeout: time.Minute, // an election may take its time on a busy machine
+		CallTimeout: time.Minute, // elections can be slow on a busy machine
 		Logger:      logger, OpenBackups: open,
-		Log: wal.Options{SegmentBytes: 1 << 20}, // a large file takes half a second to prepare
+		Log: wal.Options{SegmentBytes: 1 << 20}, // preallocating a large segment takes half a second
 	})
 	require.NoError(s.t, err)
 	s.keeper = backup.NewKeeper(backup.Options{
@@ -84,9 +83,9 @@ func (s *seat) start() {
 	s.listeners = nil
 }
 
-// listen takes a port that the node had before.
+// listen listens again on the node's previous address.
 func (s *seat) listen(address string) (l net.Listener) {
-	require.Eventually(s.t, func() bool { // it may be another's for a moment
+	require.Eventually(s.t, func() bool { // the port may be briefly in use
 		var err error
 		l, err = net.Listen("tcp", address)
 		return err == nil
@@ -94,7 +93,7 @@ func (s *seat) listen(address string) (l net.Listener) {
 	return l
 }
 
-// stop ends the node without any farewell, as a crash would.
+// stop stops the node without draining it, like a crash.
 func (s *seat) stop() {
 	if s.node == nil {
 		return
@@ -106,7 +105,7 @@ func (s *seat) stop() {
 	s.node = nil
 }
 
-// startCluster starts nodes that hold the partitions in turn.
+// startCluster starts a cluster with partitions assigned to the nodes round-robin.
 func startCluster(t *testing.T, nodes, partitions, rf int) []*seat {
 	seats := make([]*seat, nodes)
 	m := &cluster.Map{
@@ -147,13 +146,13 @@ func startCluster(t *testing.T, nodes, partitions, rf int) []*seat {
 	return seats
 }
 
-// answered is the head of an answer.
+// responseHead is the status and headers of a response.
 type answered struct {
 	StatusCode int
 	Header     http.Header
 }
 
-// http makes a plain request; headers are given as "Name: value".
+// http sends an HTTP request. Each header has the form "Name: value".
 func (s *seat) http(method, path, body string, headers ...string) (answered, string) {
 	s.t.Helper()
 	req, err := http.NewRequest(method, s.url(path), strings.NewReader(body))

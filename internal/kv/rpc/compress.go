@@ -10,20 +10,19 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Long requests travel compressed: a map of 300 nodes and 1,024 partitions is 300 kB
-// of JSON that repeats 300 names thousands of times. A node of an earlier version
-// could not read that, so a client compresses for a node only after an answer of it
-// had "Accept-Encoding: gzip", which is how a server says so (RFC 7694, section 3).
+// Large requests are compressed: a map of 300 nodes and 1,024 partitions is 300 kB of JSON that repeats 300 names
+// thousands of times. Older nodes cannot read compressed requests, so a client compresses only after the node has sent
+// "Accept-Encoding: gzip" in a response (RFC 7694, section 3).
 
-// compressFrom is the length in bytes from which a request is compressed.
+// minCompressBytes is the smallest request that is compressed.
 const compressFrom = 16 << 10
 
 const gzipCoding = "gzip"
 
-// offer tells in an answer that requests may be compressed.
+// advertiseGzip marks a response as coming from a server that accepts compressed requests.
 func offer(h http.Header) { h.Set("Accept-Encoding", gzipCoding) }
 
-// offered tells whether the answer said so.
+// acceptsGzip reports whether a response was marked by advertiseGzip.
 func offered(h http.Header) bool { return h.Get("Accept-Encoding") == gzipCoding }
 
 func compress(b []byte) ([]byte, error) {
@@ -36,8 +35,8 @@ func compress(b []byte) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// bodyOf returns the request's body as it was before it was compressed, bounded by
-// maxBody in both forms. The error is an ErrInvalid.
+// requestBody returns the decompressed request body. Both its compressed and decompressed sizes are limited to
+// maxAdminRequestBytes. Errors wrap cluster.ErrInvalid.
 func bodyOf(w http.ResponseWriter, r *http.Request) (io.Reader, error) {
 	sent := http.MaxBytesReader(w, r.Body, maxBody)
 	switch coding := r.Header.Get("Content-Encoding"); coding {

@@ -14,7 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// largeMap is the map of 300 pods of Kubernetes and 1,024 partitions of three copies.
+// largeMap returns a map with 300 Kubernetes pods and 1,024 partitions of three replicas each.
 func largeMap() *cluster.Map {
 	const nodes, partitions, copies = 300, 1024, 3
 	m := &cluster.Map{ClusterID: string(cluster.NewNodeID()), Epoch: 17, Revision: 42, Partitions: partitions,
@@ -35,8 +35,8 @@ func largeMap() *cluster.Map {
 	return m
 }
 
-// wire counts the bytes of the last request's body, and can be a node that knows no
-// compression.
+// recordingHandler records the size and encoding of the last request body. If old is set, it imitates a node without
+// compression support.
 type wire struct {
 	http.Handler
 	sent     int
@@ -54,7 +54,7 @@ func (s *wire) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.Handler.ServeHTTP(w, r)
 }
 
-// withoutOffer takes the offer out of the answer.
+// noGzipWriter removes the Accept-Encoding header from a response.
 type withoutOffer struct{ http.ResponseWriter }
 
 func (w withoutOffer) WriteHeader(status int) {
@@ -70,7 +70,7 @@ func TestTheMapOfALargeClusterIsShortOnTheWire(t *testing.T) {
 	c, m := NewClient(strings.TrimPrefix(srv.URL, "http://")), largeMap()
 	defer c.Close()
 
-	_, err := c.Status(t.Context()) // as every coordinator does before it publishes
+	_, err := c.Status(t.Context()) // as a coordinator does before publishing
 	require.NoError(t, err)
 	require.NoError(t, c.PublishMap(t.Context(), m))
 	require.Equal(t, gzipCoding, w.encoding)
@@ -95,7 +95,7 @@ func TestANodeThatDoesNotOfferItGetsNothingCompressed(t *testing.T) {
 	require.Empty(t, w.encoding)
 	require.Equal(t, []any{*m}, node.asked)
 
-	// Another version may run there now: what is offered counts, not what was.
+	// The node may be downgraded, so only its latest response counts.
 	w.old = false
 	_, err = c.Status(t.Context())
 	require.NoError(t, err)

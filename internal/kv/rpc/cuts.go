@@ -15,25 +15,26 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// What nodes ask each other for backups is on the peer port as well: under /peer/cuts/ the calls of
-// backup.Member, and under /peer/backups what the node that looks after the backups answers. The
-// headers say whom it is for, since an address may have become another node's.
+// Backup calls between nodes also use the peer port: /peer/cuts/ serves the consistent snapshot calls of backup.Member,
+// and /peer/backups serves the active backup manager. These headers name the intended recipient, because an address may
+// have been reassigned to another node.
 const (
 	headerCluster = "Ringkv-Cluster"
 	headerTo      = "Ringkv-To"
 )
 
-// named is a call about a cut.
+// snapshotRequest identifies the snapshot that a call refers to.
 type named struct {
 	Cut string `json:"cut"`
 }
 
-// stood is for how long writes did.
+// pauseDuration is how long writes were paused.
 type stood struct {
 	Nanoseconds time.Duration `json:"nanoseconds"`
 }
 
-// NewCutHandler serves other nodes: m takes part in cuts, and b answers if it is in office.
+// NewSnapshotHandler serves backup calls from other nodes. host takes part in snapshots, and b responds if it is the
+// active backup manager.
 func NewCutHandler(host backup.Host, b cluster.BackupAdmin) http.Handler {
 	mux := http.NewServeMux()
 	routeBackups(mux, "/peer/backups", b)
@@ -53,7 +54,7 @@ func NewCutHandler(host backup.Host, b cluster.BackupAdmin) http.Handler {
 	return forThisNode(host, mux)
 }
 
-// forThisNode refuses calls that are for another node or cluster.
+// requireRecipient rejects calls that are addressed to another node or cluster.
 func forThisNode(host backup.Host, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		m, _ := host.Cluster()
@@ -69,7 +70,7 @@ func forThisNode(host backup.Host, next http.Handler) http.Handler {
 	})
 }
 
-// serveState streams a frozen state. One that breaks off has no end, which its reader sees.
+// serveState streams a partition's snapshot. On failure it aborts the response, so the reader detects the truncation.
 func serveState(w http.ResponseWriter, r *http.Request, m backup.Member) {
 	partition, err := strconv.ParseUint(r.URL.Query().Get("partition"), 10, 32)
 	if err != nil {
@@ -89,13 +90,13 @@ func serveState(w http.ResponseWriter, r *http.Request, m backup.Member) {
 	}
 }
 
-// Peer is another node, as nodes see it.
+// Peer is a client for calls from one node to another.
 type Peer struct{ *Client }
 
 var _ backup.Remote = Peer{}
 
-// NewPeer returns a member of a cluster. config returns with what to dial it, nil without a
-// certificate; plain says whether it may be talked to without TLS.
+// NewPeer returns a client for a cluster member. config provides the TLS configuration, and is nil if this node has no
+// certificate. plain reports whether falling back to plaintext is allowed.
 func NewPeer(clusterID string, m *cluster.Member, config func() *tls.Config, plain func() bool) Peer {
 	c := NewClient(m.PeerAddress)
 	if config != nil {

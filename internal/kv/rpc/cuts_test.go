@@ -35,7 +35,7 @@ func (s *seat) do(args ...string) string {
 	return string(c.Wait())
 }
 
-// contentOf reads a cut as whoever wants a copy of the whole cluster does.
+// contentOf returns all keys and values in a snapshot.
 func contentOf(t *testing.T, cut *backup.Cut) map[string]string {
 	t.Helper()
 	content := map[string]string{}
@@ -57,8 +57,8 @@ func contentOf(t *testing.T, cut *backup.Cut) map[string]string {
 	return content
 }
 
-// TestACutIsOfOneMoment has clients write the same number to one key after the other, all over the
-// partitions. Whoever sees one of them sees those before it as well.
+// TestSnapshotIsConsistentAcrossPartitions runs clients that write a counter to keys in different partitions, in order.
+// A snapshot that includes one write must include all earlier ones.
 func TestACutIsOfOneMoment(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 3, 8, 3)
@@ -91,7 +91,7 @@ func TestACutIsOfOneMoment(t *testing.T) {
 		for c := range clients {
 			numbers := make([]int, keys)
 			for i := range keys {
-				numbers[i], _ = strconv.Atoi(content[key(c, i)]) // 0: not there yet
+				numbers[i], _ = strconv.Atoi(content[key(c, i)]) // 0 if not written yet
 			}
 			for i := range keys - 1 {
 				require.GreaterOrEqual(t, numbers[i], numbers[i+1], "client %d: %v", c, numbers)
@@ -102,17 +102,17 @@ func TestACutIsOfOneMoment(t *testing.T) {
 	t.Logf("writes stood still for %v at most", longest)
 }
 
-// backedUp is a cluster with backups in a folder.
+// backupCluster is a cluster that stores backups in a local directory.
 type backedUp struct {
 	t     *testing.T
 	seats []*seat
 	id    string
 	place bucket.Bucket
-	// before, if there is one, is called before something is written to the place.
+	// beforeWrite, if set, is called before each write to the backup location.
 	before atomic.Pointer[func(name string) error]
 }
 
-// hindered is a bucket that backedUp.before can make fail.
+// faultyBucket is a bucket whose writes can be failed by backupCluster.beforeWrite.
 type hindered struct {
 	bucket.Bucket
 	s *backedUp
@@ -161,7 +161,7 @@ func newBackedUp(t *testing.T, settings cluster.Backups) *backedUp {
 	return s
 }
 
-// keep runs the keepers of all nodes until the returned function is called.
+// runManagers runs the backup managers of all nodes until stop is called.
 func (s *backedUp) keep() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var keepers sync.WaitGroup
@@ -174,7 +174,7 @@ func (s *backedUp) keep() (stop func()) {
 	}
 }
 
-// settled returns the status when no backup is being worked on.
+// waitIdle waits until no backup is running and returns the status.
 func (s *backedUp) settled() (status *cluster.BackupsStatus) {
 	s.t.Helper()
 	require.Eventually(s.t, func() bool {
@@ -232,7 +232,7 @@ func TestBackupsAreMadeReadBackAndDeletedThroughAnyNode(t *testing.T) {
 	require.Equal(t, s.id+"/by-2", found.Restore.Backup)
 }
 
-// TestABackupIsWholeOrNone has the place fail, or the keeper end, at each object in turn.
+// TestBackupIsCompleteOrAbsent fails the write, or stops the backup managers, at each object in turn.
 func TestABackupIsWholeOrNone(t *testing.T) {
 	s := newBackedUp(t, cluster.Backups{})
 	for i := range 20 {
@@ -253,7 +253,7 @@ func TestABackupIsWholeOrNone(t *testing.T) {
 		}
 		return false
 	}
-	// A node that starts again has forgotten what it had frozen.
+	// Simulate node restarts, which discard snapshots in progress.
 	var restarted sync.Once
 	forget := func(object string) error {
 		if strings.HasSuffix(object, ".zst") {
@@ -296,7 +296,7 @@ func TestABackupIsWholeOrNone(t *testing.T) {
 					require.NoError(t, err)
 					return objects.Load() >= int64(at) || status.Running == nil
 				}, time.Minute, time.Millisecond)
-				stop() // all keepers at once: nobody goes on
+				stop() // stop all managers, so that none takes over
 				s.before.Store(nil)
 				stop = s.keep()
 				require.Eventually(t, func() bool { return s.settled() != nil && whole(name) }, time.Minute, 5*time.Millisecond, "made again by the next keeper")
@@ -324,7 +324,7 @@ func TestABackupIsWholeOrNone(t *testing.T) {
 	}
 }
 
-// TestPeersAskTheNodeThatTheyMean: an address can be another node's by now.
+// TestPeerCallsCheckRecipient covers an address that has been reassigned to another node.
 func TestPeersAskTheNodeThatTheyMean(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 3, 1, 3)

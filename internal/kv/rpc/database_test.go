@@ -33,7 +33,7 @@ func TestPlainRequestsNameTheirDatabase(t *testing.T) {
 		require.JSONEq(t, `{"keys":"`+string(rune('0'+keys))+`"}`, answer, db)
 		_, answer = s.http("GET", "/v1/keys?"+db, "")
 		require.Equal(t, keys, strings.Count(answer, `"key":`), answer)
-		// A page may end anywhere.
+		// Pagination works with any page boundary.
 		found := 0
 		for page := "&"; page != ""; {
 			_, answer = s.http("GET", "/v1/keys?limit=1&"+db+page, "")
@@ -64,7 +64,7 @@ func TestPlainRequestsNameTheirDatabase(t *testing.T) {
 	require.Contains(t, answer, "takes no parameters")
 }
 
-// TestTheSameWriteToAnotherDatabaseIsAnother: both databases lie in one partition, which remembers the answer.
+// TestIdempotencyKeyReuseAcrossDatabasesIsRejected uses one partition, so both databases share its idempotency records.
 func TestTheSameWriteToAnotherDatabaseIsAnother(t *testing.T) {
 	t.Parallel()
 	s, ctx := startCluster(t, 1, 1, 1)[0], context.Background()

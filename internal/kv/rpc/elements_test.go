@@ -35,8 +35,7 @@ func putElements(key string, of kvv1.Type, elements ...*kvv1.Element) *kvv1.PutE
 	return &kvv1.PutElementsRequest{Key: []byte(key), Type: of, Elements: elements}
 }
 
-// TestElementsAsPlainHTTPResources: each line is a request to one key and what the answer has, without
-// versions.
+// TestRESTElements runs a table of requests and compares the responses, ignoring versions.
 func TestElementsAsPlainHTTPResources(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 2, 4, 2)
@@ -102,7 +101,7 @@ func TestElementsAsPlainHTTPResources(t *testing.T) {
 	}
 }
 
-// TestAKeyOfAnyTypeGetsAnotherExpiry leaves what the key holds.
+// TestSetExpiryOnAnyType also checks that the value is unchanged.
 func TestAKeyOfAnyTypeGetsAnotherExpiry(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 2, 1)[0]
@@ -128,7 +127,8 @@ func TestAKeyOfAnyTypeGetsAnotherExpiry(t *testing.T) {
 	}
 }
 
-// TestListsDumpsAndWatchesKnowTypes: what programs that know only strings read is no empty string.
+// TestListDumpAndWatchReportTypes checks that a client that supports only strings never sees a collection as an empty
+// string.
 func TestListsDumpsAndWatchesKnowTypes(t *testing.T) {
 	t.Parallel()
 	s, ctx := startCluster(t, 1, 1, 1)[0], context.Background()
@@ -186,7 +186,7 @@ func TestListsDumpsAndWatchesKnowTypes(t *testing.T) {
 	require.Contains(t, string(line[:n]), `{"kind":"put","key":"set","type":"set","elements":[{"name":"a"}],"version":`)
 }
 
-// TestAChangeOfElementsWithAnIdempotencyKeyIsExecutedOnce: a job is handed out to whoever asks again.
+// TestElementChangesAreIdempotent checks that a retried pop returns the same job.
 func TestAChangeOfElementsWithAnIdempotencyKeyIsExecutedOnce(t *testing.T) {
 	t.Parallel()
 	s, ctx := startCluster(t, 1, 1, 1)[0], context.Background()
@@ -217,7 +217,7 @@ func TestAChangeOfElementsWithAnIdempotencyKeyIsExecutedOnce(t *testing.T) {
 	require.Len(t, got.Elements[0].Value, 100_000)
 }
 
-// TestStreamsAreReadAndShortened: XADD writes them.
+// TestReadAndDeleteStreamEntries uses XADD to create the entries, which this API cannot.
 func TestStreamsAreReadAndShortened(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 1, 1)[0]

@@ -19,9 +19,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// FuzzAdmin makes any two calls of a node that leads its only partition: each is
-// answered as the protocol says, and the node lives on, also through a restart. SELF
-// stands for the node's ID.
+// FuzzAdmin sends two arbitrary admin calls to a node that leads its only partition. Each must get a well-formed
+// response, and the node must keep working and be able to restart. SELF is replaced by the node's ID.
 func FuzzAdmin(f *testing.F) {
 	f.Add("create-replica", []byte(`{"clusterID":"c","partition":0,"id":2}`), "remove-replica", []byte(`{"clusterID":"c","partition":0,"id":1}`))
 	f.Add("change-config", []byte(`{"clusterID":"c","partition":0,"expectedIndex":1,"addLearners":[{"id":2,"node":"x"}]}`),
@@ -62,7 +61,7 @@ func FuzzAdmin(f *testing.F) {
 			if err != nil {
 				continue
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond) // a node without others drains in vain
+			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond) // a lone node never finishes draining
 			w := httptest.NewRecorder()
 			NewHandler(n).ServeHTTP(w, req.WithContext(ctx))
 			late := ctx.Err() != nil

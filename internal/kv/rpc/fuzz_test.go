@@ -18,7 +18,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// oneStore is a backend of one partition without a log.
+// singleStoreBackend is a backend with one partition and no log.
 type oneStore struct {
 	mu      sync.Mutex
 	context command.Context
@@ -47,8 +47,8 @@ func (o *oneStore) Placement() (*node.Placement, bool) {
 	}, true
 }
 
-// FuzzRequests sends any body to any path: the answer is a status of this API, its body
-// is JSON where it says so, and nothing is worse for it.
+// FuzzRequests sends arbitrary bodies to arbitrary paths. The response must not be an internal error, and must be valid
+// JSON if it is declared as such.
 func FuzzRequests(f *testing.F) {
 	f.Add("POST", "/kv.v1.KV/Put", "application/json", []byte(`{"key":"aw==","value":"dg==","ttl":"1s"}`))
 	f.Add("POST", "/kv.v1.KV/Batch", "application/json", []byte(`{"atomic":true,"operations":[{"get":{"key":"aw=="}},{"increment":{"key":"aw==","delta":"-1"}}]}`))
@@ -79,7 +79,7 @@ func FuzzRequests(f *testing.F) {
 				nopCloser
 			}{bytes.NewReader(body), nopCloser{}}
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond) // a watch has no other end
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond) // ends watches
 		defer cancel()
 		req = req.WithContext(ctx)
 		w := httptest.NewRecorder()

@@ -15,8 +15,7 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 )
 
-// TestAPlainGRPCClientCanUseIt: with grpc-go, which knows nothing of Connect, on the
-// port that also speaks HTTP/1.1.
+// TestStandardGRPCClient uses grpc-go rather than Connect, on the port that also serves HTTP/1.1.
 func TestAPlainGRPCClientCanUseIt(t *testing.T) {
 	t.Parallel()
 	s, ctx := startCluster(t, 3, 4, 2)[2], context.Background()

@@ -5,15 +5,15 @@ import (
 	"net/http"
 )
 
-// Health is what a node says about itself to a kubelet.
+// Health provides a node's liveness and readiness, for kubelet probes.
 type Health interface {
-	// Healthy tells whether the process does its work; if not, it is restarted.
+	// Healthy reports whether the process is working. If not, it is restarted.
 	Healthy() bool
-	// Ready tells whether the node can serve, and if not, why.
+	// Ready reports whether the node can serve requests and, if not, why.
 	Ready() (ok bool, reason string)
 }
 
-// NewHealthHandler serves /healthz, /readyz and, with metrics, /metrics.
+// NewHealthHandler serves /healthz, /readyz and, if metrics is not nil, /metrics.
 func NewHealthHandler(h Health, metrics http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {

@@ -8,8 +8,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 )
 
-// NeedRight lets through to next who may run a command, by the login that the HTTP API takes.
-// A cluster without users lets everybody through.
+// RequirePermission passes a request to next only if its user may run the named command. It authenticates like the HTTP
+// API. A cluster without users accepts every request.
 func NeedRight(next http.Handler, keeper access.Keeper, audit *access.Audit, name string) http.Handler {
 	args := [][]byte{[]byte(name)}
 	spec := catalog.Commands.Lookup(args[0])

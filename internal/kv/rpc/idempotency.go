@@ -11,14 +11,13 @@ import (
 )
 
 const (
-	// idempotencyHeader is the field of the IETF's draft-ietf-httpapi-idempotency-key-header.
+	// idempotencyHeader is defined by the IETF's draft-ietf-httpapi-idempotency-key-header.
 	idempotencyHeader = "Idempotency-Key"
-	// MaxIdempotencyKeyBytes is the longest idempotency key.
+	// MaxIdempotencyKeyBytes is the maximum length of an idempotency key.
 	MaxIdempotencyKeyBytes = 255
 )
 
-// once names the write of ops, if the request has an idempotency key as a field or in its
-// header; otherwise it is nil.
+// idempotencyFor returns the deduplication identity for a write of ops, or nil if the request has no idempotency key.
 func once(ctx context.Context, field string, ops []operations.Op, atomic bool) (*operations.Once, *connect.Error) {
 	key, err := requestName(ctx, field)
 	if key == "" {
@@ -27,7 +26,7 @@ func once(ctx context.Context, field string, ops []operations.Op, atomic bool) (
 	return operations.NewOnce(key, ops, atomic), nil
 }
 
-// requestName returns the idempotency key that a request has as a field or in its header, or "".
+// requestIdempotencyKey returns the idempotency key from the request's field or header, or "".
 func requestName(ctx context.Context, field string) (string, *connect.Error) {
 	key := field
 	if info, ok := connect.CallInfoForHandlerContext(ctx); ok {
@@ -46,9 +45,8 @@ func requestName(ctx context.Context, field string) (string, *connect.Error) {
 	return key, nil
 }
 
-// idempotencyKey reads the header of a request: a string as structured fields have it
-// (RFC 8941, 3.3.3), or the bare text that many clients send. It returns "" if there is
-// no such header.
+// idempotencyKey parses the Idempotency-Key header, which is either a structured field string (RFC 8941, section 3.3.3)
+// or the unquoted text that many clients send. It returns "" if the header is absent.
 func idempotencyKey(h http.Header) (string, *connect.Error) {
 	values := h.Values(idempotencyHeader)
 	if len(values) == 0 {
@@ -69,7 +67,7 @@ func idempotencyKey(h http.Header) (string, *connect.Error) {
 	return key, nil
 }
 
-// unquote reads a string in quotes, in which \ stands before quotes and itself.
+// unquote parses a quoted string in which a backslash escapes a quote or a backslash.
 func unquote(s string) (string, bool) {
 	var b strings.Builder
 	for i := 1; i < len(s); i++ {

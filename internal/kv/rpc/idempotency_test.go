@@ -19,7 +19,7 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 )
 
-// TestAWriteWithAnIdempotencyKeyIsAnsweredAgain: whoever is asked, and refusals as well.
+// TestIdempotentWriteReplaysResponse checks that any node replays the original response, including a failed condition.
 func TestAWriteWithAnIdempotencyKeyIsAnsweredAgain(t *testing.T) {
 	t.Parallel()
 	seats, ctx := startCluster(t, 3, 4, 3), context.Background()
@@ -61,14 +61,14 @@ func TestAWriteWithAnIdempotencyKeyIsAnsweredAgain(t *testing.T) {
 	require.Zero(t, size.Keys, "what is remembered is no key")
 }
 
-// TestAnIdempotencyKeyOfABatchCoversEachOfItsOperations, in all partitions.
+// TestBatchIdempotencyKeyCoversAllOperations uses a batch that spans partitions.
 func TestAnIdempotencyKeyOfABatchCoversEachOfItsOperations(t *testing.T) {
 	t.Parallel()
 	seats, ctx := startCluster(t, 3, 8, 3), context.Background()
 	batch := &kvv1.BatchRequest{IdempotencyKey: "b"}
 	for i := range 30 {
 		batch.Operations = append(batch.Operations, &kvv1.Operation{Operation: &kvv1.Operation_Increment{
-			Increment: &kvv1.IncrementRequest{Key: fmt.Appendf(nil, "key-%d", i%20)}, // some twice
+			Increment: &kvv1.IncrementRequest{Key: fmt.Appendf(nil, "key-%d", i%20)}, // some keys repeat
 		}})
 	}
 	first, err := seats[0].kv.Batch(ctx, batch)
@@ -98,7 +98,7 @@ func TestAnIdempotencyKeyInAHeader(t *testing.T) {
 	first, body := s.http("PUT", "/v1/keys/k", "v", "Idempotency-Key: abc")
 	require.Equal(t, http.StatusCreated, first.StatusCode, body)
 	s.http("PUT", "/v1/keys/k", "newer")
-	again, body := s.http("PUT", "/v1/keys/k", "v", `Idempotency-Key: "abc"`) // as nginx and urllib3 do by themselves
+	again, body := s.http("PUT", "/v1/keys/k", "v", `Idempotency-Key: "abc"`) // nginx and urllib3 retry PUTs automatically
 	require.Equal(t, http.StatusCreated, again.StatusCode, body)
 	require.Equal(t, first.Header.Get("ETag"), again.Header.Get("ETag"))
 	_, body = s.http("GET", "/v1/keys/k", "", "Idempotency-Key: abc")
@@ -138,10 +138,9 @@ func TestAnIdempotencyKeyInAHeader(t *testing.T) {
 	require.Contains(t, body, "set only one")
 }
 
-// TestACounterGrowsExactlyOnceWhileLeadersDie: writers repeat an Increment, at any node,
-// until one answers it. Meanwhile leaders are killed and come back, from snapshots and the
-// log. No increment is lost and none is executed twice, and when everything has been
-// restarted every request is still answered as it was.
+// TestCounterGrowsExactlyOnceAcrossFailovers retries increments on any node until they succeed, while leaders are
+// killed and recover from snapshots and the log. No increment may be lost or applied twice, and retries must get the
+// same response after a full restart.
 func TestACounterGrowsExactlyOnceWhileLeadersDie(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 3, 1, 3)
@@ -154,7 +153,7 @@ func TestACounterGrowsExactlyOnceWhileLeadersDie(t *testing.T) {
 	for _, s := range seats {
 		require.NoError(t, s.node.PublishMap(ctx, m))
 	}
-	// repeat sends a request until it is answered, and once more.
+	// repeat sends a request until it has succeeded twice, and compares the responses.
 	repeat := func(request *kvv1.IncrementRequest, from int) *kvv1.IncrementResponse {
 		var answer *kvv1.IncrementResponse
 		for n := from; ; n++ {
@@ -225,7 +224,7 @@ func TestACounterGrowsExactlyOnceWhileLeadersDie(t *testing.T) {
 	require.Equal(t, int64(len(seen)), total.Value)
 }
 
-// leaderOf returns the seat that leads partition 0.
+// leaderOf returns the node that leads partition 0.
 func leaderOf(t *testing.T, seats []*seat) *seat {
 	var leader *seat
 	require.Eventually(t, func() bool {

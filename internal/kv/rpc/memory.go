@@ -18,15 +18,15 @@ import (
 )
 
 const (
-	// freeBody is the size up to which a body is not charged to the budget.
+	// unchargedBodyBytes is the size up to which a body is not charged to the budget.
 	freeBody = 64 << 10
-	// A body is in memory bodyCopies times until its write is applied: while it is read, parsed, as a command, in its log
-	// entry, and on its way to the disk. It is refused only if not even leastBodyCopies fit.
+	// Until its write is applied, a body exists in up to bodyCopies copies, such as the read buffer, the parsed
+	// message, the command, the log entry and the disk buffer. It is rejected only if not even minBodyCopies fit.
 	bodyCopies, leastBodyCopies = 6, 3
-	// stallTimeout is how long a client that holds memory may send nothing, and replyTimeout how long it may take to read a
-	// long reply, besides a second for each MiB.
+	// stallTimeout is how long a client that holds memory may go without sending. replyTimeout is how long it may take
+	// to read a large reply, plus one second per MiB.
 	stallTimeout, replyTimeout = 10 * time.Second, time.Minute
-	// repeatPause is the pause before a read is repeated for which its leader had no memory.
+	// retryDelay is the delay before retrying a read that the leader had no memory for.
 	repeatPause = 100 * time.Millisecond
 	// replySlack is reserved on top of a measured reply, which may have grown a little.
 	replySlack = 1 << 10
@@ -35,9 +35,9 @@ const (
 // budgeted is a backend that has a memory budget.
 type budgeted interface{ Budget() *budget.Budget }
 
-// requestMemory is what one request holds of the budget. It reads the request's body.
+// requestMemory tracks one request's share of the memory budget. It also wraps the request's body and context.
 type requestMemory struct {
-	context.Context // of the request, with this as the value of memoryKey
+	context.Context // the request's context; Value adds memoryKey
 	io.ReadCloser
 	w       http.ResponseWriter
 	body    budget.Hold
@@ -45,10 +45,10 @@ type requestMemory struct {
 	pages   pager
 
 	read, covered int64   // bytes of the body
-	announced     int64   // its length, once that is known
-	ended         bool    // reading it has ended
-	enveloped     bool    // it begins with the length of its message, as in gRPC
-	envelope      [5]byte // that beginning
+	announced     int64   // the body's length, once known
+	ended         bool    // the body has returned EOF or an error
+	enveloped     bool    // the body is length-prefixed, as in gRPC
+	envelope      [5]byte // the length prefix
 }
 
 type memoryKey struct{}
@@ -82,7 +82,8 @@ func withinBudget(b *budget.Budget, next http.Handler) http.Handler {
 	})
 }
 
-// Read implements io.Reader. Once the body turns out to be long, it waits for memory for all of it.
+// Read implements io.Reader. Once the body exceeds the uncharged size, Read waits until memory is reserved for all of
+// it.
 func (m *requestMemory) Read(p []byte) (int, error) {
 	if m.read > m.covered {
 		if err := m.cover(); err != nil {
@@ -102,8 +103,8 @@ func (m *requestMemory) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// drain discards the rest of a body that was refused halfway. Many HTTP/1 clients send all of it before they read the answer,
-// and would see a broken connection instead of the error.
+// drain discards the rest of a body that was rejected partway. Many HTTP/1 clients send the whole body before reading
+// the response, and would otherwise see a broken connection instead of the error.
 func (m *requestMemory) drain(protocol int) {
 	if protocol == 1 && m.read > 0 && !m.ended && m.read != m.announced {
 		_ = http.NewResponseController(m.w).SetReadDeadline(time.Now().Add(stallTimeout)) // not every writer has deadlines
@@ -111,7 +112,7 @@ func (m *requestMemory) drain(protocol int) {
 	}
 }
 
-// cover reserves memory for the announced length of the body, or else for twice what was read.
+// reserveBody reserves memory for the body's declared length or, if that is unknown, for twice the bytes read so far.
 func (m *requestMemory) cover() error {
 	size, b := m.announced, m.body.Budget()
 	if size < m.read {
@@ -133,7 +134,7 @@ func (m *requestMemory) cover() error {
 	return nil
 }
 
-// reserve waits for n more bytes.
+// reserve blocks until n more bytes are reserved.
 func reserve(ctx context.Context, hold *budget.Hold, n int64) *connect.Error {
 	if n <= 0 {
 		return nil
@@ -155,7 +156,8 @@ func outOfMemory(why error) *connect.Error {
 	return apiError(connect.CodeResourceExhausted, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_OUT_OF_MEMORY}, "%w", why)
 }
 
-// bodyError returns the error for a body that could not be read: the budget's own, or else the other one.
+// bodyError returns the error to report for a failed body read: the budget's error if err wraps one, and other
+// otherwise.
 func bodyError(err error, other *connect.Error) *connect.Error {
 	if refused := new(connect.Error); errors.As(err, &refused) {
 		return refused
@@ -169,7 +171,7 @@ func memoryOf(ctx context.Context) *requestMemory {
 	return m
 }
 
-// charge has the reply to a call charged to the request, which may be nil.
+// charge charges the call's reply to the request. m may be nil.
 func (m *requestMemory) charge(call *command.Call, repeatable bool) {
 	if m != nil {
 		call.Charge(&m.replies, repeatable)
@@ -177,7 +179,7 @@ func (m *requestMemory) charge(call *command.Call, repeatable bool) {
 	}
 }
 
-// limitResponse keeps a client that does not read from holding the memory of its replies for long.
+// limitResponse sets a write deadline, so that a client that stops reading cannot hold reply memory indefinitely.
 func (m *requestMemory) limitResponse() {
 	if m != nil && m.replies.Held() > 1<<20 {
 		allowed := replyTimeout + time.Duration(m.replies.Held()>>20)*time.Second
@@ -185,8 +187,8 @@ func (m *requestMemory) limitResponse() {
 	}
 }
 
-// read executes a call that only reads, the only one of its request at that time. If its reply is deferred, it waits for
-// memory and repeats the call.
+// read executes a read-only call, which must be the request's only call in flight. If the reply is deferred for lack of
+// memory, read reserves the memory and retries.
 func (s *service) read(ctx context.Context, spec *command.Spec, args [][]byte, consistency kvv1.Consistency) pendingCall {
 	m := memoryOf(ctx)
 	var since time.Time
@@ -210,7 +212,7 @@ func (s *service) read(ctx context.Context, spec *command.Spec, args [][]byte, c
 			time.Sleep(repeatPause)
 		}
 		if reserve(ctx, &m.replies.Hold, need+replySlack) != nil {
-			return p // its reply says that memory is short
+			return p // the reply is an out-of-memory error
 		}
 		p.span.End()
 		m.replies.Prepay()
@@ -226,7 +228,7 @@ func budgetedGzip(b *budget.Budget) connect.HandlerOption {
 	}, func() connect.Compressor { return gzip.NewWriter(io.Discard) })
 }
 
-// gunzip decompresses one message after the other.
+// gunzip is a reusable decompressor that charges its output to the budget.
 type gunzip struct {
 	gzip.Reader
 	hold budget.Hold

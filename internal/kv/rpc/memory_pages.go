@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// stalledPageBytes is how much of the budget a client may hold for any time without reading its page.
+// stalledPageBytes is how much of the budget a client may hold indefinitely without reading its page.
 const stalledPageBytes = 1 << 20
 
 // pager ends a response whose client stops reading while other requests wait for the memory of its page.
@@ -50,7 +50,7 @@ func (s *service) readPage(ctx context.Context, spec *command.Spec, args [][]byt
 	return s.submit(ctx, spec, args, consistency)
 }
 
-// watchPage starts the time that the client has to take the current page.
+// watchPage starts the timeout for the client to read the current page.
 func (m *requestMemory) watchPage() {
 	p, held := &m.pages, m.replies.Held()
 	if held <= stalledPageBytes {

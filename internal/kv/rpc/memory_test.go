@@ -53,7 +53,7 @@ func TestCommasInStringsAndObjectsAreNoElements(t *testing.T) {
 	require.ErrorIs(t, c.count(bytes.Repeat([]byte("["), 101)), errTooDeep)
 }
 
-// tight is a backend with a budget of 16 MiB.
+// budgetedBackend is a backend with a memory budget of 16 MiB.
 type tight struct {
 	Backend
 	budget *budget.Budget
@@ -80,7 +80,7 @@ func TestBodiesAndRepliesStayWithinTheBudget(t *testing.T) {
 	}
 	request := httptest.NewRequest(http.MethodPut, "/v1/keys/k", io.MultiReader(bytes.NewReader(tooLarge.Value)))
 	response := httptest.NewRecorder()
-	server.Config.Handler.ServeHTTP(response, request) // its length is not announced
+	server.Config.Handler.ServeHTTP(response, request) // without a Content-Length
 	require.Contains(t, response.Body.String(), "the request needs")
 
 	kv := kvv1connect.NewKVClient(server.Client(), server.URL)
@@ -99,7 +99,7 @@ func TestBodiesAndRepliesStayWithinTheBudget(t *testing.T) {
 		assert.NoError(t, err)
 		assert.Len(t, got.GetItem().GetValue(), 3<<20)
 	})
-	calls.Go(func() { // its pages wait too, and a value that can never fit does not end it
+	calls.Go(func() { // dump pages also wait, and an oversized value does not fail the dump
 		dump, err := kv.Dump(ctx, &kvv1.DumpRequest{})
 		if !assert.NoError(t, err) {
 			return

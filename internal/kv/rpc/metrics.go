@@ -14,14 +14,14 @@ import (
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
 )
 
-// Metrics measure what HTTP and gRPC clients ask of a node. They are its prometheus.Collector.
+// Metrics is a prometheus.Collector for a node's HTTP and gRPC calls.
 type Metrics struct {
 	open   *prometheus.GaugeVec
 	took   *prometheus.HistogramVec
 	errors *prometheus.CounterVec
 }
 
-// NewMetrics returns metrics that have counted nothing yet.
+// NewMetrics returns a new set of API metrics.
 func NewMetrics() *Metrics {
 	call := []string{"protocol", "call"}
 	return &Metrics{
@@ -53,10 +53,10 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 	m.errors.Collect(out)
 }
 
-// watchCall is the call that has no end.
+// watchCall is the name of the only call with unbounded duration.
 const watchCall = "Watch"
 
-// Measure measures the calls that the handler of NewAPIServer answers.
+// Measure wraps the handler of NewAPIServer to record metrics for each call.
 func (m *Metrics) Measure(api http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		protocol, call := callOf(r)
@@ -72,11 +72,11 @@ func (m *Metrics) Measure(api http.Handler) http.Handler {
 			code := out.failure()
 			switch gone := r.Context().Err() != nil; {
 			case gone && call == watchCall:
-				return // this is how a watch ends
+				return // the normal end of a watch
 			case gone:
 				code = connect.CodeCanceled
 			case !whole && code == 0:
-				code = connect.CodeUnavailable // the handler cut a list short, by a panic that goes on
+				code = connect.CodeUnavailable // the handler aborted the response with a panic
 			}
 			if code != 0 {
 				m.errors.WithLabelValues(protocol, call, code.String()).Inc()
@@ -87,8 +87,8 @@ func (m *Metrics) Measure(api http.Handler) http.Handler {
 	})
 }
 
-// callOf names a request in few words, whatever a client sends: the call of the KV service that it
-// is, or does the same as, in whichever protocol.
+// callOf returns low-cardinality labels for a request: its protocol, and the KV service method that it calls or is
+// equivalent to.
 func callOf(r *http.Request) (protocol, call string) {
 	if name, ok := strings.CutPrefix(r.URL.Path, "/"+kvv1connect.KVName+"/"); ok {
 		protocol, form := "connect", r.Header.Get("Content-Type")
@@ -135,11 +135,11 @@ func callOn(method, get, put, del, post string) string {
 	return "other"
 }
 
-// outcome notes how a call ended.
+// outcome is a ResponseWriter that records how a call ended.
 type outcome struct {
 	http.ResponseWriter
 	status int
-	code   connect.Code // what the KV service returned; 0: no error, or it was not asked
+	code   connect.Code // returned by the KV service; 0 on success or if it was not called
 }
 
 type outcomeKey struct{}
@@ -150,7 +150,7 @@ func (o *outcome) WriteHeader(status int) {
 	o.ResponseWriter.WriteHeader(status)
 }
 
-// Flush implements http.Flusher, which connect looks for.
+// Flush implements http.Flusher, which Connect requires.
 func (o *outcome) Flush() { _ = http.NewResponseController(o.ResponseWriter).Flush() }
 
 // Unwrap is for http.ResponseController.
@@ -181,8 +181,8 @@ func (o *outcome) failure() connect.Code {
 	return connect.CodeInternal
 }
 
-// noted has the outcome of calls noted where only the KV service knows it: streams end with their
-// error long after the status was sent.
+// outcomeInterceptor records the errors that the KV service returns. The HTTP status is not enough, because a stream
+// can fail long after its status was sent.
 type noted struct{}
 
 func note(ctx context.Context, err error) {

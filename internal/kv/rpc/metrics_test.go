@@ -19,7 +19,7 @@ import (
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
 )
 
-// measured returns what a collector has, by name and labels.
+// collectMetrics returns a collector's values, keyed by name and labels.
 func measured(t *testing.T, c prometheus.Collector) map[string]float64 {
 	registry, found := prometheus.NewPedanticRegistry(), map[string]float64{}
 	require.NoError(t, registry.Register(c))
@@ -37,8 +37,8 @@ func measured(t *testing.T, c prometheus.Collector) map[string]float64 {
 	return found
 }
 
-// TestMetricsTellWhoCallsWhatInEveryProtocol also sees that a stream, which fails after its status
-// was sent, is an error, and that a watch is none when its client leaves.
+// TestMetricsCountCallsInEveryProtocol also checks that a stream that fails after its status was sent counts as an
+// error, and that a watch ended by its client does not.
 func TestMetricsTellWhoCallsWhatInEveryProtocol(t *testing.T) {
 	t.Parallel()
 	s, m := startCluster(t, 1, 4, 1)[0], NewMetrics()

@@ -19,7 +19,7 @@ import (
 
 type object = map[string]any
 
-// at returns what is below an object, by names.
+// at returns the nested object at the given path of names.
 func at(t *testing.T, o object, names ...string) object {
 	t.Helper()
 	for _, name := range names {
@@ -36,13 +36,13 @@ func description(t *testing.T) (d object) {
 	return d
 }
 
-// TestTheDescriptionHasWhatIsServed compares openapi.yaml with the server: paths, methods and the names in queries.
+// TestOpenAPIMatchesRoutes compares the paths, methods and query parameters in openapi.yaml with the server's.
 func TestTheDescriptionHasWhatIsServed(t *testing.T) {
 	t.Parallel()
 	_, k := startGuarded(t)
 	server := httptest.NewServer(NewAPIServer(&historian{keeper: k}, nil).Handler)
 	t.Cleanup(server.Close)
-	// ask returns what the server says to a request that it refuses.
+	// ask sends an invalid request and returns the server's error.
 	ask := func(method, path string) (answered, string) {
 		path = strings.NewReplacer("{key}", "k", "{name}", "n", "{time}", "2026-12-21T14:03:00Z").Replace(path)
 		return (&seat{t: t, api: server.Listener.Addr().String()}).http(method, path, "")
@@ -66,7 +66,7 @@ func TestTheDescriptionHasWhatIsServed(t *testing.T) {
 		of := at(t, paths, path)
 		for _, method := range slices.DeleteFunc(methods, func(m string) bool { return m == http.MethodHead }) {
 			var known []string
-			for _, query := range []string{"a=1", "add=1&a=1"} { // a POST of elements is one of two
+			for _, query := range []string{"a=1", "add=1&a=1"} { // a POST of elements has two forms
 				_, body := ask(method, path+start+query)
 				require.Contains(t, body, `\"a\"`, "%s %s", method, path)
 				if list := regexp.MustCompile(`on this path: use ([a-z, ]+)`).FindStringSubmatch(body); list != nil {
@@ -87,7 +87,7 @@ func TestTheDescriptionHasWhatIsServed(t *testing.T) {
 	}
 }
 
-// queryOf returns the names that a path and an operation have in queries.
+// queryOf returns the names of the query parameters of a path and an operation.
 func queryOf(of ...object) (names []string) {
 	for _, o := range of {
 		parameters, _ := o["parameters"].([]any)
@@ -100,7 +100,7 @@ func queryOf(of ...object) (names []string) {
 	return names
 }
 
-// TestTheDescriptionHasEveryFieldOfJSON: programs are made from it.
+// TestOpenAPIMatchesJSONFields checks the schemas, from which clients are generated.
 func TestTheDescriptionHasEveryFieldOfJSON(t *testing.T) {
 	t.Parallel()
 	d := description(t)
@@ -113,7 +113,7 @@ func TestTheDescriptionHasEveryFieldOfJSON(t *testing.T) {
 	for name, c := range map[string]struct {
 		described object
 		of        any
-		never     []string // of the fields there
+		never     []string // fields that this response never sets
 	}{
 		"element":         {at(t, schemas, "element", "properties"), ElementJSON{}, nil},
 		"collection":      {at(t, schemas, "collection", "properties"), listed{}, []string{"value", "valueBase64", "continued"}},
@@ -138,7 +138,7 @@ func TestTheDescriptionHasEveryFieldOfJSON(t *testing.T) {
 	}
 }
 
-// fieldsOf returns the names that a type has in JSON.
+// fieldsOf returns the JSON field names of a type.
 func fieldsOf(of reflect.Type, never []string) (names []string) {
 	for _, f := range reflect.VisibleFields(of) {
 		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" && !slices.Contains(never, name) {
@@ -148,7 +148,7 @@ func fieldsOf(of reflect.Type, never []string) (names []string) {
 	return names
 }
 
-// TestTheDescriptionIsReadAsItIsMeant: a comma in a text without quotes would end it, and begin a name.
+// TestOpenAPIHasNoAccidentalKeys catches commas in unquoted YAML text, which would end the value and start a new key.
 func TestTheDescriptionIsReadAsItIsMeant(t *testing.T) {
 	t.Parallel()
 	var look func(in string, v any)

@@ -11,27 +11,25 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/operations"
 )
 
-// place is where a scan is. Nodes can go on only at cursors, and there are up to some
-// hundred keys between two. A page that ends between them is continued by looking at the
-// same keys again, in the order of their hashes, and leaving out those up to the last that
-// was sent. The zero value is the beginning, and after a page the end.
+// scanPosition is the position of a scan. Nodes can resume only at cursors, which may be several hundred keys apart. To
+// continue a page that ended between two cursors, the scan fetches the same keys again, orders them by hash, and skips
+// those already sent. The zero value means the start or, when returned with a page, the end.
 type place struct {
 	cursor uint64
-	// Set within the keys between cursor and until; until 0 is the end of the cluster.
+	// within is true if the position is between cursor and until. An until of 0 is the end of the keyspace.
 	within bool
 	until  uint64
 	after  uint64 // hash of the last key that was sent
 }
 
-// A page token names a place, and the prefix that it belongs to:
+// A page token encodes a scanPosition and the prefix that it belongs to:
 //
 //	+--------+--------+--------+-------+-------+
 //	| format | prefix | cursor | until | after |   little endian
 //	+--------+--------+--------+-------+-------+
 //	    1        4        8        8       8      the last two only in format 2
 //
-// prefix is the FNV-1a hash of the prefix. Format 1 is a place at a cursor: all builds
-// know it.
+// prefix is the FNV-1a hash of the prefix. Format 1 is a position at a cursor, and is supported by all versions.
 const (
 	cursorFormat = 1
 	withinFormat = 2
@@ -81,7 +79,7 @@ func prefixHash(prefix []byte) uint32 {
 	return h.Sum32()
 }
 
-// order is where a key comes among those between two cursors.
+// keyHash orders the keys between two cursors.
 func order(k operations.ScannedKey) uint64 {
 	h := fnv.New64a()
 	h.Write(k.Key)
@@ -90,20 +88,20 @@ func order(k operations.ScannedKey) uint64 {
 
 func byOrder(a, b operations.ScannedKey) int { return cmp.Compare(order(a), order(b)) }
 
-// before compares a cursor with the end of a range, which is 0 at the end of the cluster.
+// cursorBefore reports whether cursor precedes end. An end of 0 is the end of the keyspace.
 func before(cursor, end uint64) bool { return end == 0 || cursor < end }
 
-// looker looks into partitions for a scan.
+// scanner fetches keys from partitions for a scan.
 type looker struct {
 	service    *service
 	ctx        context.Context
 	request    scanRequest
 	options    scanOptions
-	prefix     []byte // stored
+	prefix     []byte // as a storage key
 	valueBytes int
 }
 
-// look returns about scanKeys keys from a cursor on, and the cursor after them.
+// fetch returns about count keys starting at cursor, and the next cursor.
 func (l *looker) look(cursor uint64, count, valueBytes int) ([]operations.ScannedKey, uint64, *connect.Error) {
 	spec, args := operations.ScanArgs(cursor, l.prefix, count, valueBytes)
 	reply, err := l.service.readPage(l.ctx, spec, args, l.request.GetConsistency()).wait()
@@ -117,8 +115,8 @@ func (l *looker) look(cursor uint64, count, valueBytes int) ([]operations.Scanne
 	return keys, next, nil
 }
 
-// page returns the keys of one look from a place on that the caller may be shown, but no more
-// than most, and the place after them.
+// page fetches up to limit keys that the caller may see, starting at the given position. It also returns the next
+// position.
 func (l *looker) page(at place, most uint64) ([]operations.ScannedKey, place, *connect.Error) {
 	keys, until, err := l.look(at.cursor, int(min(most, scanKeys)), l.valueBytes)
 	if err != nil {
@@ -143,7 +141,7 @@ func (l *looker) page(at place, most uint64) ([]operations.ScannedKey, place, *c
 	slices.SortFunc(keys, byOrder)
 	last := order(keys[most-1])
 	for most < uint64(len(keys)) && order(keys[most]) == last {
-		most++ // two keys of one hash are not told apart later
+		most++ // keys with equal hashes must be on the same page
 	}
 	if most == uint64(len(keys)) {
 		return keys, place{cursor: until}, nil
@@ -151,8 +149,8 @@ func (l *looker) page(at place, most uint64) ([]operations.ScannedKey, place, *c
 	return keys[:most], place{cursor: at.cursor, within: true, until: until, after: last}, nil
 }
 
-// upTo makes a look that ended at a cursor one that ends at until: where a node ends depends
-// on how many keys it has by now.
+// alignTo extends or trims a fetch that stopped at the cursor ended, so that it stops at until. Where a fetch stops
+// depends on how many keys the node has at the time.
 func (l *looker) upTo(until uint64, keys []operations.ScannedKey, ended uint64) ([]operations.ScannedKey, *connect.Error) {
 	for ended != 0 && before(ended, until) {
 		more, next, err := l.look(ended, 1, l.valueBytes)

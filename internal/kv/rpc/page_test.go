@@ -11,8 +11,8 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 )
 
-// TestAPageHasAsManyKeysAsAskedFor: and all pages together have every key that stays once,
-// also when so many others come and go that the places where a node can go on change.
+// TestPagesAreFullAndDisjointUnderChurn checks that each page has the requested size and each stable key is returned
+// once, while other keys are added and deleted so that the cursor boundaries change.
 func TestAPageHasAsManyKeysAsAskedFor(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 2, 1)[0]

@@ -15,29 +15,28 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// PastKeeper is a Backend that can look into the backups of its cluster.
+// HistoryBackend is a Backend that supports point-in-time reads from its cluster's backups.
 type PastKeeper interface {
-	// At returns the cluster as it was at a moment. The error is a *cluster.BackupProblem if no
-	// backup has that.
+	// At returns the cluster's state at the given time. The error is a *cluster.BackupProblem if no backup covers that
+	// time.
 	At(ctx context.Context, at cluster.Millis) (Past, error)
 }
 
-// Past is a cluster as it was.
+// HistoricalView is the state of a cluster at an earlier time.
 type Past interface {
-	// Division says which partition had which slots.
+	// Division returns the assignment of slots to partitions at that time.
 	Division() *ring.Division
-	// Layout says which databases were whole.
+	// Layout reports which databases were single-partition.
 	Layout() ring.Layout
-	// Look calls look with what a partition held. The store is good until look returns, and for
-	// reading only.
+	// WithStore calls look with the partition's contents. The store is read-only and valid only until look returns.
 	Look(ctx context.Context, partition uint32, look func(*store.Store)) error
 }
 
-// pastPath is where keys are as they were: /v1/past/2026-12-21T14:03:00Z/keys/{key} is what
-// /v1/keys/{key} was then. Who may read them now may do so.
+// historyPath is the prefix for point-in-time reads: /v1/past/2026-12-21T14:03:00Z/keys/{key} returns what
+// /v1/keys/{key} held at that time. The caller's current permissions apply.
 const pastPath = "/v1/past/"
 
-// past serves what keys held at an earlier moment.
+// serveHistory serves a point-in-time read.
 func (h *rest) past(w http.ResponseWriter, r *http.Request) {
 	keeper, ok := h.service.backend.(PastKeeper)
 	moment, path, _ := strings.Cut(strings.TrimPrefix(r.URL.EscapedPath(), pastPath), "/")
@@ -69,8 +68,7 @@ func (h *rest) past(w http.ResponseWriter, r *http.Request) {
 	(&rest{service: then}).ServeHTTP(w, r)
 }
 
-// pastBackend executes the reads of one request, after the caller's rights were checked, in
-// partitions as they were.
+// historicalBackend executes one request's already authorized reads against historical partitions.
 type pastBackend struct {
 	Backend
 	keeper PastKeeper
@@ -78,7 +76,7 @@ type pastBackend struct {
 	at     cluster.Millis
 }
 
-// Layout implements Backend. If nobody knows, Submit says why.
+// Layout implements Backend. If the history is unavailable it returns a default, and Submit reports the error.
 func (b *pastBackend) Layout() ring.Layout {
 	past, err := b.keeper.At(b.ctx, b.at)
 	if err != nil {

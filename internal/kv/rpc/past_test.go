@@ -16,7 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// historian is a node that remembers one moment, at which its cluster had two partitions.
+// fakeHistory is a backend with a single historical state of two partitions.
 type historian struct {
 	*keeper
 	at     cluster.Millis
@@ -40,8 +40,8 @@ func (h *historian) Look(_ context.Context, partition uint32, look func(*store.S
 	return nil
 }
 
-// TestThePastIsReadWithTheRightsOfToday: what keys held is found in the partitions of then, with
-// what had not expired then, and nobody sees more of it than he would see now.
+// TestHistoricalReadsUseCurrentPermissions checks that a historical read uses the partition layout and expiry times of
+// that moment, but the caller's current permissions.
 func TestThePastIsReadWithTheRightsOfToday(t *testing.T) {
 	_, k := startGuarded(t)
 	k.set("all", "~*", "+@all")
@@ -49,7 +49,7 @@ func TestThePastIsReadWithTheRightsOfToday(t *testing.T) {
 	k.set("default", "off")
 	const moment = "2026-12-21T14:03:00Z"
 	h := &historian{keeper: k, at: 1_797_861_780_000, parts: [2]*store.Store{store.New(1), store.New(1)}}
-	for _, s := range h.parts { // whichever has the slot of a key
+	for _, s := range h.parts { // write to both, since either may own a key's slot
 		s.Lock()
 		s.Set([]byte("app:1"), []byte("then"), int64(h.at)+1)
 		s.Set([]byte("app:over"), []byte("x"), int64(h.at)-1)
@@ -59,7 +59,7 @@ func TestThePastIsReadWithTheRightsOfToday(t *testing.T) {
 	}
 	server := httptest.NewServer(NewAPIServer(h, nil).Handler)
 	t.Cleanup(server.Close)
-	// The cluster of that moment may have had database 0 in one piece.
+	// At that time, database 0 may have been single-partition.
 	whole := &historian{keeper: k, at: h.at, parts: [2]*store.Store{store.New(1), store.New(1)}, layout: ring.Whole}
 	whole.parts[0].Set(ring.Whole.Stored(nil, 0, []byte("app:1")), []byte("in one piece"), 0)
 	other := httptest.NewServer(NewAPIServer(whole, nil).Handler)

@@ -11,16 +11,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// position is how far a watch has got: a revision for each partition that it follows.
-// As a token it is
+// watchPosition is the progress of a watch: one revision for each partition that it follows. Its token is encoded as
 //
 //	+--------+---------+-------+-----------+----------+-----+
 //	| format | cluster | count | partition | revision | ... |   little endian
 //	+--------+---------+-------+-----------+----------+-----+
 //	    1        8                  per partition
 //
-// cluster is the FNV-1a hash of the cluster's ID; count, partition (the distance from
-// the one before) and revision are unsigned varints.
+// cluster is the FNV-1a hash of the cluster ID. count, partition (a delta from the previous one) and revision are
+// unsigned varints.
 type position struct {
 	cluster   string
 	revisions map[uint32]uint64
@@ -47,8 +46,8 @@ func (p *position) token() []byte {
 	return b
 }
 
-// resume sets the revisions to those of a token. It must be of the same partitions, or of those that they were split from
-// since: then their changes tell of the others.
+// resume sets the revisions from a token. The token must name the same partitions or their ancestors, whose changes
+// include the splits that lead to the current ones.
 func (p *position) resume(token []byte, d *ring.Division) *connect.Error {
 	if len(token) < 9 || token[0] != positionFormat {
 		return badToken()
@@ -85,8 +84,8 @@ func (p *position) resume(token []byte, d *ring.Division) *connect.Error {
 	return nil
 }
 
-// covers tells whether those who follow some partitions, told, follow just what others are about: each of either is, or
-// comes from, one of the other.
+// covers reports whether the partitions in a token correspond to the wanted ones: every wanted partition is in the
+// token or descends from one that is, and every partition in the token is a wanted one, its ancestor or its descendant.
 func covers(told, wanted map[uint32]uint64, d *ring.Division) bool {
 	within := func(partition uint32, of map[uint32]uint64) bool {
 		for ok := int(partition) < len(d.Ranges); ok; partition, ok = d.Parent(partition) {

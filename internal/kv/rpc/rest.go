@@ -19,41 +19,40 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/operations"
 )
 
-// rest serves keys as plain HTTP resources, for people and for programs that know
-// nothing but HTTP:
+// restHandler serves the REST API:
 //
-//	GET    /v1/keys/{key}         the value; its version is the ETag
+//	GET    /v1/keys/{key}         returns the value; its version is the ETag
 //	PUT    /v1/keys/{key}         sets the value; ?ttl=60s or ?ttl=keep
 //	DELETE /v1/keys/{key}
-//	POST   /v1/keys/{key}?add=1   adds to an integer
-//	POST   /v1/keys/{key}?ttl=60s a key of any type lives so long, or ?ttl=never for ever
-//	GET    /v1/elements/{key}     what a hash, list, set or sorted set has, as JSON; ?name= or ?start= ?limit=, ?page=
-//	PUT    /v1/elements/{key}     replaces that; ?ttl=
-//	POST   /v1/elements/{key}     adds to it; ?before= or ?at= in a list; ?name= and ?add= or ?score= count
-//	DELETE /v1/elements/{key}     ?name= or ?start= ?count=; ?return=true takes them along
-//	GET    /v1/keys               keys, one JSON object a line; ?prefix= ?match= ?type= ?values=true ?limit= ?within= ?page=
-//	GET    /v1/watch              changes, one JSON object a line; ?key= or ?prefix=, ?after= or ?resume=
+//	POST   /v1/keys/{key}?add=1   increments an integer
+//	POST   /v1/keys/{key}?ttl=60s sets the TTL of a key of any type; ?ttl=never removes it
+//	GET    /v1/elements/{key}     returns a collection's elements as JSON; ?name= or ?start= ?limit=, ?page=
+//	PUT    /v1/elements/{key}     replaces the elements; ?ttl=
+//	POST   /v1/elements/{key}     adds elements; ?before= or ?at= in a list; ?name= with ?add= or ?score= increments
+//	DELETE /v1/elements/{key}     ?name= or ?start= ?count=; ?return=true returns the deleted elements
+//	GET    /v1/keys               lists keys as NDJSON; ?prefix= ?match= ?type= ?values=true ?limit= ?within= ?page=
+//	GET    /v1/watch              streams changes as NDJSON; ?key= or ?prefix=, ?after= or ?resume=
 //	POST   /v1/restore            writes many keys, each with its database and expiry time
-//	GET    /v1/functions          the function libraries
-//	GET    /v1/past/{time}/...    keys, elements and functions as they were, from the backups
-//	POST   /v1/memory-usage       the memory usage of many keys
+//	GET    /v1/functions          lists the function libraries
+//	GET    /v1/past/{time}/...    point-in-time reads of keys, elements and functions, from backups
+//	POST   /v1/memory-usage       returns the memory usage of many keys
 //	GET    /v1/size
 //	GET    /v1/cluster
-//	GET    /v1/users              who may use the cluster
-//	POST   /v1/users/{name}       adds a user or changes one
+//	GET    /v1/users              lists the users
+//	POST   /v1/users/{name}       creates or updates a user
 //	DELETE /v1/users/{name}
-//	GET    /v1/backups            which there are
-//	POST   /v1/backups            makes one
+//	GET    /v1/backups            lists the backups
+//	POST   /v1/backups            starts a backup
 //
-// What is about keys takes ?db=, the number of a database.
+// Requests for keys accept ?db= to select a database.
 //
-// If-Match and If-None-Match are the conditions of writes (see condition), and
-// Idempotency-Key makes a write one that is executed once. The key is what follows
-// /v1/keys/, percent-encoded where it must be; slashes may stay. Browsers and curl leave "." and ".." out of paths:
-// /v1/keys/?key=.. is the same, also below /v1/elements/.
+// If-Match and If-None-Match make a write conditional (see condition), and Idempotency-Key makes it safe to retry. The
+// key is the rest of the path after /v1/keys/, percent-encoded as needed; slashes need no escaping. Because browsers
+// and curl remove "." and ".." from paths, a key can also be given as /v1/keys/?key=.., and likewise under
+// /v1/elements/.
 type rest struct {
 	service  *service
-	database uint32 // that the request is about
+	database uint32 // selected by the request
 }
 
 const (
@@ -62,10 +61,9 @@ const (
 	anyConsistency = "any"
 )
 
-// ServeHTTP routes by hand: http.ServeMux would clean paths, but a key may hold //.
+// ServeHTTP routes requests itself, because http.ServeMux cleans paths and a key may contain "//".
 func (h *rest) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	// A value is what somebody stored, not a page of this server, and a cache asks whether it
-	// is still the newest.
+	// Values are user data, so browsers must not render them as pages, and caches must revalidate them.
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Cache-Control", "no-cache")
 	path := r.URL.EscapedPath()
@@ -111,8 +109,7 @@ func keyInQuery(r *http.Request) (key string, rest *http.Request) {
 	return r.URL.Query().Get("key"), rest
 }
 
-// checkParameters refuses what is not known: a parameter that is misspelled must not do
-// something else in silence.
+// checkParameters rejects unknown query parameters, so that a typo cannot silently change a request's meaning.
 func checkParameters(r *http.Request, known ...string) error {
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
@@ -156,7 +153,7 @@ func (h *rest) key(w http.ResponseWriter, r *http.Request, key []byte) {
 		h.setExpiry(w, r, key)
 		return
 	}
-	// Before the value is read, and before conditions look at the key.
+	// Authorize before reading the body or evaluating conditions against the key.
 	if err := h.service.allow(r.Context(), op); err != nil {
 		writeError(w, err)
 		return
@@ -190,10 +187,10 @@ func (h *rest) get(w http.ResponseWriter, r *http.Request, key []byte) {
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Content-Length", strconv.Itoa(len(item.Value)))
-	_, _ = w.Write(item.Value) // the client has gone
+	_, _ = w.Write(item.Value) // fails only if the client has disconnected
 }
 
-// parseTTL reads seconds, or a number with a unit.
+// parseTTL parses a number of seconds or a duration with a unit.
 func parseTTL(s string) (time.Duration, *connect.Error) {
 	if seconds, err := strconv.ParseInt(s, 10, 33); err == nil {
 		return time.Duration(seconds) * time.Second, nil
@@ -218,7 +215,7 @@ func consistencyOf(r *http.Request) (kvv1.Consistency, *connect.Error) {
 
 func setVersion(w http.ResponseWriter, version uint64) { w.Header().Set("ETag", etag(version)) }
 
-// writeMessage answers with a message as JSON, or with an error.
+// writeMessage writes m as JSON, or err if it is not nil.
 func writeMessage(w http.ResponseWriter, m proto.Message, err error) {
 	if err != nil {
 		writeError(w, err)
@@ -229,13 +226,13 @@ func writeMessage(w http.ResponseWriter, m proto.Message, err error) {
 		writeError(w, err)
 		return
 	}
-	writeJSON(w, http.StatusOK, json.RawMessage(b)) // compact: protojson varies its blanks on purpose
+	writeJSON(w, http.StatusOK, json.RawMessage(b)) // compact it, since protojson randomizes whitespace
 }
 
 func writeJSON(w http.ResponseWriter, status int, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body) // the client has gone
+	_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 }
 
 // errorJSON is the body of an error.
@@ -243,14 +240,12 @@ type errorJSON struct {
 	Code    string `json:"code"`
 	Reason  string `json:"reason,omitempty"`
 	Message string `json:"message"`
-	// CurrentVersion and ETag are set when a condition was not met; there is no ETag if
-	// there is no key.
+	// CurrentVersion and ETag are set when a condition was not met. ETag is omitted if the key does not exist.
 	CurrentVersion *uint64 `json:"currentVersion,omitempty"`
 	ETag           string  `json:"etag,omitempty"`
 }
 
-// statuses are the HTTP statuses of codes, where they are others than those of the
-// Connect protocol.
+// statuses maps error codes to the REST API's HTTP statuses, some of which differ from the Connect protocol's.
 var statuses = map[connect.Code]int{
 	connect.CodeInvalidArgument:    http.StatusBadRequest,
 	connect.CodeUnauthenticated:    http.StatusUnauthorized,
@@ -262,7 +257,7 @@ var statuses = map[connect.Code]int{
 	connect.CodeAborted:            http.StatusConflict,
 	connect.CodeResourceExhausted:  http.StatusInsufficientStorage,
 	connect.CodeUnimplemented:      http.StatusNotFound,
-	connect.CodeCanceled:           499, // as nginx has it: nobody reads the answer
+	connect.CodeCanceled:           499, // nginx's "client closed request"
 	connect.CodeDeadlineExceeded:   http.StatusGatewayTimeout,
 }
 
@@ -273,7 +268,7 @@ func writeError(w http.ResponseWriter, err error) {
 			status = s
 		}
 		if detailOf(e).GetReason() == kvv1.Reason_REASON_KEY_REUSED {
-			status = http.StatusUnprocessableEntity // as the draft of the header asks for
+			status = http.StatusUnprocessableEntity // as the Idempotency-Key draft specifies
 		}
 		if e.Code() == connect.CodeUnauthenticated {
 			w.Header().Set("WWW-Authenticate", challenge)
@@ -282,7 +277,7 @@ func writeError(w http.ResponseWriter, err error) {
 	writeJSON(w, status, errorOf(err))
 }
 
-// errorOf is an error as JSON.
+// errorOf converts err to its JSON form.
 func errorOf(err error) errorJSON {
 	e := new(connect.Error)
 	if !errors.As(err, &e) {

@@ -8,10 +8,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// backupsResource is which backups there are.
+// backupsResource is the path for listing and starting backups.
 const backupsResource = "/v1/backups"
 
-// backupsOf returns what looks after the backups, for who may run a Redis command.
+// backupAdmin returns the backend's backup service if the caller may run the given Redis command.
 func (h *rest) backupsOf(r *http.Request, right string) (cluster.BackupAdmin, *connect.Error) {
 	if err := h.service.allowCommand(r.Context(), right); err != nil {
 		return nil, err
@@ -37,7 +37,7 @@ func (h *rest) backups(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, status)
 }
 
-// startBackup answers when the backup has begun.
+// startBackup starts a backup and responds without waiting for it to finish.
 func (h *rest) startBackup(w http.ResponseWriter, r *http.Request) {
 	admin, err := h.backupsOf(r, "bgsave")
 	if err != nil {

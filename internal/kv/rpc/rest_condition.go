@@ -13,9 +13,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/operations"
 )
 
-// condition is what a plain write depends on; see RFC 9110, section 13.1.
+// condition is the precondition of a REST write; see RFC 9110, section 13.1.
 type condition struct {
-	matches  bool     // there is an If-Match
+	matches  bool     // the request has an If-Match header
 	present  bool     // If-Match: *
 	versions []uint64 // If-Match: "version", ...
 	absent   bool     // If-None-Match: *
@@ -23,7 +23,7 @@ type condition struct {
 
 func (when condition) any() bool { return when.matches || when.absent }
 
-// conditions reads If-Match and If-None-Match of a write.
+// parseCondition parses the If-Match and If-None-Match headers of a write.
 func conditions(r *http.Request) (when condition, err *connect.Error) {
 	if match := r.Header.Values("If-Match"); len(match) > 0 {
 		when.matches, when.present, when.versions = true, anyTag(match), versions(match, strongly)
@@ -43,7 +43,7 @@ func conditions(r *http.Request) (when condition, err *connect.Error) {
 	return when, nil
 }
 
-// single returns the version that the key must have, if the condition names one.
+// singleVersion returns the required version if the condition names exactly one, and nil otherwise.
 func (when condition) single() *uint64 {
 	if when.present || len(when.versions) != 1 {
 		return nil
@@ -51,9 +51,8 @@ func (when condition) single() *uint64 {
 	return &when.versions[0]
 }
 
-// idempotencyKey reads the header of that name, which a write can only have if its condition
-// names one version: otherwise it is sent again under another one if somebody else writes
-// in between, and that is another write.
+// idempotencyKey parses the Idempotency-Key header. With If-Match, it requires exactly one version. Otherwise a
+// concurrent write would cause a retry with a different version, which counts as a different request.
 func (when condition) idempotencyKey(h http.Header) (string, *connect.Error) {
 	key, err := idempotencyKey(h)
 	if err == nil && key != "" && when.matches && when.single() == nil {
@@ -62,12 +61,12 @@ func (when condition) idempotencyKey(h http.Header) (string, *connect.Error) {
 	return key, err
 }
 
-// presentTries is how often a write is tried whose condition several versions meet. Each
-// time that it fails somebody else's write to the key has succeeded.
+// maxConditionalAttempts limits the attempts at a write whose condition matches several versions. Each failed attempt
+// means that another write to the key succeeded.
 const presentTries = 100
 
-// under makes a write under the condition: with the version that the key must have, or
-// nil. Where several would do, that is the one that the key has.
+// writeConditionally calls write with the version that the key must have, or nil if there is no such requirement. If
+// several versions match, it reads the key's current version and retries on conflict.
 func (h *rest) under(ctx context.Context, key []byte, when condition, write func(version *uint64) *connect.Error) *connect.Error {
 	if version := when.single(); version != nil || !when.matches {
 		return write(version)
@@ -94,8 +93,8 @@ func (h *rest) under(ctx context.Context, key []byte, when condition, write func
 	return notExecuted("too many concurrent writes to the key: try again")
 }
 
-// notMet is the error for a condition that a key with that version does not meet; 0: there
-// is no such key.
+// conditionNotMet returns the error for a failed condition. version is the key's current version, or 0 if it does not
+// exist.
 func notMet(version uint64) *connect.Error {
 	return failure(&operations.OpResult{Status: operations.OpConditionNotMet, Found: version != 0, Version: version}, 0)
 }
@@ -106,8 +105,8 @@ type entityTag struct {
 	opaque string // without quotes
 }
 
-// entityTags reads the values of a header that is a list of ETags. Versions may come without
-// quotes. It returns false for what is no such list.
+// entityTags parses a header that is a list of ETags, accepting unquoted versions as well. It returns false if the list
+// is malformed.
 func entityTags(values []string) (tags []entityTag, ok bool) {
 	for rest := strings.Join(values, ","); ; {
 		if rest = strings.TrimLeft(rest, " \t,"); rest == "" {
@@ -130,16 +129,16 @@ func entityTags(values []string) (tags []entityTag, ok bool) {
 	}
 }
 
-// anyTag tells whether the header is *.
+// anyTag reports whether the header is *.
 func anyTag(values []string) bool { return len(values) == 1 && strings.TrimSpace(values[0]) == "*" }
 
-// How ETags are compared (RFC 9110, section 8.8.3.2): one that is weak has no equal strongly.
+// ETag comparison modes (RFC 9110, section 8.8.3.2). A weak ETag never matches under strong comparison.
 const (
 	strongly = true
 	weakly   = false
 )
 
-// versions returns those that the ETags in a header can be equal to.
+// versions returns the versions that the ETags in a header match.
 func versions(values []string, strong bool) (out []uint64) {
 	tags, _ := entityTags(values)
 	for _, tag := range tags {
@@ -150,5 +149,5 @@ func versions(values []string, strong bool) (out []uint64) {
 	return out
 }
 
-// etag is a version as an ETag.
+// etag formats a version as an ETag.
 func etag(version uint64) string { return `"` + strconv.FormatUint(version, 10) + `"` }

@@ -23,19 +23,19 @@ import (
 
 const elementsPath = "/v1/elements"
 
-// ElementJSON is an element as this API has it in JSON. As for keys, what is no valid UTF-8 is base64.
+// ElementJSON is the JSON form of an element. As with keys, data that is not valid UTF-8 goes in the base64 fields.
 type ElementJSON struct {
 	Name        *string `json:"name,omitempty"`
 	NameBase64  []byte  `json:"nameBase64,omitempty"`
 	Value       *string `json:"value,omitempty"`
 	ValueBase64 []byte  `json:"valueBase64,omitempty"`
 	Score       *score  `json:"score,omitempty"`
-	Expires     string  `json:"expires,omitempty"` // of a field
-	// Fields are those of a stream's entry, whose name is its ID.
+	Expires     string  `json:"expires,omitempty"` // hash fields only
+	// Fields holds the fields of a stream entry, whose Name is its ID.
 	Fields []ElementJSON `json:"fields,omitempty"`
 }
 
-// score is a number as JSON, or "inf" or "-inf".
+// score is encoded as a JSON number, or as "inf" or "-inf".
 type score float64
 
 // MarshalJSON implements json.Marshaler.
@@ -61,7 +61,7 @@ func parseScore(text string) (float64, error) {
 	return n, nil
 }
 
-// ElementsAsJSON are the elements of a type as JSON.
+// ElementsAsJSON converts elements of the given type to their JSON form.
 func ElementsAsJSON(of kvv1.Type, elements []*kvv1.Element) []ElementJSON {
 	out := make([]ElementJSON, len(elements))
 	for i, e := range elements {
@@ -85,7 +85,7 @@ func ElementsAsJSON(of kvv1.Type, elements []*kvv1.Element) []ElementJSON {
 	return out
 }
 
-// message returns the element that somebody sent.
+// message converts the element to its protobuf form.
 func (l *ElementJSON) message() (*kvv1.Element, error) {
 	e := &kvv1.Element{Name: l.NameBase64, Value: l.ValueBase64}
 	if l.Name != nil && l.NameBase64 != nil || l.Value != nil && l.ValueBase64 != nil {
@@ -110,7 +110,7 @@ func (l *ElementJSON) message() (*kvv1.Element, error) {
 	return e, nil
 }
 
-// elements serves the elements of a key that is no string.
+// elements serves the elements of a collection.
 func (h *rest) elements(w http.ResponseWriter, r *http.Request, key []byte) {
 	var serve func(*http.Request, []byte) (any, *connect.Error)
 	var parameters []string
@@ -184,7 +184,7 @@ func (h *rest) getElements(r *http.Request, key []byte) (any, *connect.Error) {
 	return answer, nil
 }
 
-// numbersOf reads parameters that are there.
+// parseIntParameters parses the named integer parameters, skipping those that are absent.
 func numbersOf(query url.Values, numbers map[string]*int64) *connect.Error {
 	for name, n := range numbers {
 		if !query.Has(name) {
@@ -198,18 +198,18 @@ func numbersOf(query url.Values, numbers map[string]*int64) *connect.Error {
 	return nil
 }
 
-// changedElements is the answer to a change.
+// changedElements is the response to a change of elements.
 type changedElements struct {
 	Added    *uint64       `json:"added,omitempty"`
 	Deleted  *uint64       `json:"deleted,omitempty"`
-	Element  *ElementJSON  `json:"element,omitempty"` // that was added to
+	Element  *ElementJSON  `json:"element,omitempty"` // the incremented element
 	Elements []ElementJSON `json:"elements,omitempty"`
-	Length   *uint64       `json:"length,omitempty"` // of the collection, after it
+	Length   *uint64       `json:"length,omitempty"` // of the collection after the change
 	Version  uint64        `json:"version,omitempty,string"`
 	ETag     string        `json:"etag,omitempty"`
 }
 
-// putElements replaces what a key holds, or with POST adds to it.
+// putElements replaces the key's elements (PUT) or adds to them (POST).
 func (h *rest) putElements(r *http.Request, key []byte) (any, *connect.Error) {
 	req, err := elementsInBody(r)
 	if err != nil {
@@ -248,7 +248,7 @@ func (h *rest) putElements(r *http.Request, key []byte) (any, *connect.Error) {
 	return changedElements{Added: &done.Added, Length: &done.Length, Version: done.Version, ETag: etag(done.Version)}, nil
 }
 
-// elementsInBody reads what getElements answers, or a line of a list.
+// elementsInBody parses a body in the format of a getElements response or a list line.
 func elementsInBody(r *http.Request) (*kvv1.PutElementsRequest, *connect.Error) {
 	var body listed
 	in := json.NewDecoder(&countedJSON{Reader: http.MaxBytesReader(nil, r.Body, maxRequestBytes)})
@@ -288,7 +288,7 @@ func putRequest(kind string, elements []ElementJSON) (*kvv1.PutElementsRequest, 
 	return req, nil
 }
 
-// oneCondition reads the condition of a write of elements.
+// parseElementsCondition parses the condition of an element write, which may name at most one version.
 func oneCondition(r *http.Request) (version *uint64, absent bool, _ *connect.Error) {
 	when, err := conditions(r)
 	if err == nil && when.matches && when.single() == nil {
@@ -382,7 +382,7 @@ func (h *rest) deleteElements(r *http.Request, key []byte) (any, *connect.Error)
 	return answer, nil
 }
 
-// asConnect returns the error of a call, which is one of the API.
+// asConnect converts err to a *connect.Error, treating other errors as internal.
 func asConnect(err error) *connect.Error {
 	e := new(connect.Error)
 	if errors.As(err, &e) {

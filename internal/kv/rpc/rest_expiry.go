@@ -12,8 +12,8 @@ import (
 
 const never = "never"
 
-// setExpiry says how long a key of any type lives, and leaves what it holds. To do it again changes nothing but the
-// moment from which the time counts, so it takes an idempotency key and has no need of it.
+// setExpiry sets or removes the TTL of a key of any type. Repeating the request only restarts the TTL, so an
+// idempotency key is accepted but ignored.
 func (h *rest) setExpiry(w http.ResponseWriter, r *http.Request, key []byte) {
 	millis, err := expiryIn(r)
 	if err == nil {
@@ -33,7 +33,7 @@ func (h *rest) setExpiry(w http.ResponseWriter, r *http.Request, key []byte) {
 	if err == nil {
 		found, err = h.yes(r, key, command...)
 	}
-	if err == nil && !found && millis == 0 { // it may have lived for ever already
+	if err == nil && !found && millis == 0 { // PERSIST also returns 0 if the key has no TTL
 		found, err = h.yes(r, key, "exists")
 	}
 	if err == nil && !found {
@@ -46,7 +46,7 @@ func (h *rest) setExpiry(w http.ResponseWriter, r *http.Request, key []byte) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// expiryIn returns how many milliseconds a request gives a key; 0: it lives for ever.
+// parseExpiry returns the requested TTL in milliseconds, or 0 for no expiry.
 func expiryIn(r *http.Request) (int64, *connect.Error) {
 	when, err := conditions(r)
 	ttl := r.URL.Query().Get("ttl")
@@ -67,7 +67,7 @@ func expiryIn(r *http.Request) (int64, *connect.Error) {
 	return millisOf(durationpb.New(d))
 }
 
-// yes executes a Redis command about a key that answers 1 or 0.
+// runBoolCommand runs a Redis command on a key and reports whether the reply is 1.
 func (h *rest) yes(r *http.Request, key []byte, words ...string) (bool, *connect.Error) {
 	args := [][]byte{[]byte(words[0]), key}
 	for _, word := range words[1:] {

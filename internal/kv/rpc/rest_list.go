@@ -11,28 +11,27 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 )
 
-// lines is the type of answers that have one JSON object a line.
+// ndjsonType is the content type of responses with one JSON object per line.
 const lines = "application/x-ndjson"
 
-// listed is a line of a list. A key or a value is text where it is valid UTF-8, and
-// base64 otherwise.
+// itemJSON is the JSON form of a key and its value. Each is text if it is valid UTF-8, and base64 otherwise.
 type listed struct {
 	Key         *string       `json:"key,omitempty"`
 	KeyBase64   []byte        `json:"keyBase64,omitempty"`
-	Type        string        `json:"type,omitempty"` // missing: a string
+	Type        string        `json:"type,omitempty"` // omitted for strings
 	Value       *string       `json:"value,omitempty"`
 	ValueBase64 []byte        `json:"valueBase64,omitempty"`
-	Length      uint64        `json:"length,omitempty"` // how many elements the key has
+	Length      uint64        `json:"length,omitempty"` // total number of elements
 	Elements    []ElementJSON `json:"elements,omitempty"`
-	Continued   bool          `json:"continued,omitempty"` // these are more elements of the key of the line before
+	Continued   bool          `json:"continued,omitempty"` // more elements of the previous line's key
 	Version     uint64        `json:"version,omitempty"`
-	ETag        string        `json:"etag,omitempty"` // the version as all answers have it, and as If-Match takes it
+	ETag        string        `json:"etag,omitempty"` // the version, formatted for If-Match
 	Expires     string        `json:"expires,omitempty"`
-	// Page, in the last line, says where another request can go on.
+	// Page, on the last line, is the token for the next page.
 	Page string `json:"page,omitempty"`
 }
 
-// listedKey is a line of a list of keys.
+// listLine is one line of a key listing.
 type listedKey struct {
 	listed
 	Stream *StreamJSON `json:"stream,omitempty"`
@@ -57,7 +56,7 @@ func (h *rest) list(w http.ResponseWriter, r *http.Request) {
 	}
 	if r.Method == http.MethodHead {
 		w.Header().Set("Content-Type", lines)
-		return // to look at all keys for an answer without them would be a waste
+		return // there is no body, so skip the scan
 	}
 	req.Database = h.database
 	show := keysOnly
@@ -92,7 +91,7 @@ func (h *rest) list(w http.ResponseWriter, r *http.Request) {
 	case scanErr != nil:
 		panic(http.ErrAbortHandler) // a list that ends early must not look complete
 	case len(page) > 0:
-		_ = out.Encode(listed{Page: base64.RawURLEncoding.EncodeToString(page)}) // the client has gone
+		_ = out.Encode(listed{Page: base64.RawURLEncoding.EncodeToString(page)}) // fails only if the client has disconnected
 	}
 }
 
@@ -124,7 +123,7 @@ func listRequest(r *http.Request) (req *kvv1.ScanRequest, values bool, err error
 
 func listedOf(item *kvv1.KeyValue, value bool) listed {
 	l := listed{Version: item.Version}
-	if item.Version != 0 { // it is with the key of a deletion
+	if item.Version != 0 { // a deleted key has no version
 		l.ETag = etag(item.Version)
 	}
 	l.Key, l.KeyBase64 = text(item.Key)
@@ -140,7 +139,7 @@ func listedOf(item *kvv1.KeyValue, value bool) listed {
 	return l
 }
 
-// text returns b as text if it is.
+// textOrBase64 returns b as a string if it is valid UTF-8, and otherwise as bytes, which JSON encodes as base64.
 func text(b []byte) (*string, []byte) {
 	if utf8.Valid(b) {
 		s := string(b)

@@ -12,16 +12,16 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 )
 
-// resource is what is served at a path, by method. HEAD is served as GET.
+// resource maps HTTP methods to the handlers for one path. HEAD uses the GET handler.
 type resource map[string]struct {
 	serve      func(*rest, http.ResponseWriter, *http.Request)
 	parameters []string
 }
 
-// nameInPath ends the paths of resources that have a name, which handlers find as a value of the path.
+// nameInPath is the path suffix of a named resource. Handlers read the name with PathValue.
 const nameInPath = "/{name}"
 
-// resources are all but the keys.
+// resources is the routing table for all paths except individual keys.
 var resources = map[string]resource{
 	keysPath:                   {http.MethodGet: {(*rest).list, listParameters}},
 	"/v1/watch":                {http.MethodGet: {(*rest).watch, []string{"key", "prefix", "after", "resume", databaseParameter}}},
@@ -35,7 +35,7 @@ var resources = map[string]resource{
 	backupsResource:            {http.MethodGet: {(*rest).backups, nil}, http.MethodPost: {(*rest).startBackup, nil}},
 }
 
-// resource serves one of the resources.
+// resource dispatches a request through resources.
 func (h *rest) resource(w http.ResponseWriter, r *http.Request, path string) {
 	found, known := resources[path]
 	if parent, escaped, _ := strings.Cut(strings.TrimPrefix(path, "/v1/"), "/"); !known && escaped != "" {

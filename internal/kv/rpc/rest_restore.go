@@ -15,7 +15,7 @@ import (
 
 const restoreResource = "/v1/restore"
 
-// MaxRestoredKeys is how many keys a RestoreJSON may have.
+// MaxRestoredKeys is the maximum number of keys in a RestoreJSON.
 const MaxRestoredKeys = 1000
 
 // RestoreJSON is the body of POST /v1/restore.
@@ -27,7 +27,7 @@ type RestoreJSON struct {
 type RestoredKey struct {
 	DB       uint32        `json:"db,omitempty"`
 	Key      []byte        `json:"keyBase64"`
-	Type     string        `json:"type,omitempty"` // missing: a string
+	Type     string        `json:"type,omitempty"` // omitted for strings
 	Value    []byte        `json:"valueBase64,omitempty"`
 	Elements []ElementJSON `json:"elements,omitempty"`
 	// Continued adds the elements instead of replacing the key.

@@ -15,7 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/operations"
 )
 
-// StreamJSON is what a stream has besides its entries.
+// StreamJSON is a stream's state apart from its entries.
 type StreamJSON struct {
 	LastID       string      `json:"lastId,omitempty"`
 	MaxDeletedID string      `json:"maxDeletedId,omitempty"`
@@ -112,10 +112,10 @@ func groupOf(info map[string][]byte) GroupJSON {
 	return g
 }
 
-// streamReader reads one stream with Redis commands, which every node of a mixed cluster knows.
+// streamReader reads one stream with Redis commands, which all nodes of a mixed-version cluster support.
 type streamReader struct {
 	service     *service
-	key         string // as it is stored
+	key         string // the storage key
 	consistency kvv1.Consistency
 }
 

@@ -75,7 +75,7 @@ func TestKeysAsPlainHTTPResources(t *testing.T) {
 	require.True(t, json.Valid([]byte(body)))
 }
 
-// TestIfMatchStarIsMetByAnyVersion: RFC 9110, section 13.1.1.
+// TestIfMatchStarMatchesAnyVersion checks RFC 9110, section 13.1.1.
 func TestIfMatchStarIsMetByAnyVersion(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 3, 4, 2)
@@ -95,7 +95,7 @@ func TestIfMatchStarIsMetByAnyVersion(t *testing.T) {
 	_, body = seats[1].http("GET", "/v1/keys/k", "")
 	require.Equal(t, "two", body)
 
-	// Writers who are in each other's way are all right: the key is always there.
+	// Concurrent writers all succeed, because the key always exists.
 	var writers sync.WaitGroup
 	statuses := make(chan int, 24)
 	for i := range 8 {
@@ -121,7 +121,7 @@ func TestIfMatchStarIsMetByAnyVersion(t *testing.T) {
 	require.JSONEq(t, `{"deleted":true}`, body)
 }
 
-// TestAnyBytesCanBeAKeyInAPath: slashes in a row, dots and what is no text included.
+// TestBinaryKeysInPath covers repeated slashes, dots and invalid UTF-8.
 func TestAnyBytesCanBeAKeyInAPath(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 2, 1)[0]

@@ -17,24 +17,24 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// usersResource is who may use the cluster.
+// usersResource is the path for managing users.
 const usersResource = "/v1/users"
 
 const (
-	// changeUsersTime is how long a change of users may take: longer than an election.
+	// changeUsersTimeout bounds a change of users. It is long enough to outlast an election.
 	changeUsersTime = 15 * time.Second
 	maxAdminBody    = 64 << 10
 )
 
-// userChange is the body of a change.
+// userChange is the request body for creating or updating a user.
 type userChange struct {
-	// Rules are those of ACL SETUSER, applied in order to the user as he is. A new one is on.
+	// Rules are ACL SETUSER rules, applied in order to the existing user. A new user starts enabled.
 	Rules []string `json:"rules"`
-	// NewPassword adds a random one to the passwords that he has.
+	// NewPassword adds a random password to the user's existing ones.
 	NewPassword bool `json:"newPassword"`
 }
 
-// changedUser is the answer to a change, and the only one that ever has the password.
+// changedUser is the response to a change. It is the only response that ever contains the password.
 type changedUser struct {
 	Name     string `json:"name"`
 	Password string `json:"password,omitempty"`
@@ -52,7 +52,7 @@ func (h *rest) users(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, users.Status())
 }
 
-// changeUser adds a user, or changes one.
+// changeUser creates or updates a user.
 func (h *rest) changeUser(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("name")
 	when, err := conditions(r)
@@ -72,7 +72,7 @@ func (h *rest) changeUser(w http.ResponseWriter, r *http.Request) {
 	}
 	answer, status, rules := changedUser{Name: name}, http.StatusOK, change.Rules
 	switch keeper := h.service.access; {
-	case keeper == nil: // nobody keeps any, as changeUsers says
+	case keeper == nil: // changeUsers reports the error
 	case keeper.Users().User(name) == nil:
 		status, rules = http.StatusCreated, append([]string{"on"}, rules...)
 	case when.absent:
@@ -105,7 +105,7 @@ func (h *rest) deleteUser(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, map[string]bool{"deleted": there})
 }
 
-// changeUsers returns when a change is in force on all nodes.
+// changeUsers applies a change and returns once it is in effect on all nodes.
 func (h *rest) changeUsers(ctx context.Context, change cluster.ChangeUsers) *connect.Error {
 	s := h.service
 	if s.access == nil {
@@ -132,7 +132,7 @@ func (h *rest) changeUsers(ctx context.Context, change cluster.ChangeUsers) *con
 	return nil
 }
 
-// readAdminBody reads a JSON object. example is one that is right.
+// readAdminBody decodes a JSON object from the body. example is a valid body to show in errors.
 func readAdminBody(r *http.Request, into any, example string) *connect.Error {
 	in := json.NewDecoder(withoutMark(http.MaxBytesReader(nil, r.Body, maxAdminBody)))
 	in.DisallowUnknownFields()
@@ -149,11 +149,11 @@ func readAdminBody(r *http.Request, into any, example string) *connect.Error {
 	return nil
 }
 
-// adminError is an error of a cluster.UserAdmin or cluster.BackupAdmin for clients of the API.
+// adminError converts an error from a cluster.UserAdmin or cluster.BackupAdmin to an API error.
 func adminError(err error) *connect.Error {
 	text := err.Error()
 	for _, k := range kinds {
-		text = strings.TrimSuffix(text, ": "+k.err.Error()) // it is there for programs
+		text = strings.TrimSuffix(text, ": "+k.err.Error()) // drop the sentinel's text
 	}
 	problem, isProblem := errors.AsType[*cluster.BackupProblem](err)
 	switch {

@@ -76,7 +76,7 @@ func TestUsersAreAddedChangedAndDeletedByWhoMay(t *testing.T) {
 	}
 }
 
-// archivist makes backups, one at a time.
+// fakeBackupAdmin allows one backup at a time.
 type archivist struct {
 	*keeper
 	cluster.BackupAdmin

@@ -12,15 +12,14 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 )
 
-// change is a line of a watch.
+// watchLine is one line of a watch response.
 type change struct {
 	Kind string `json:"kind,omitempty"`
 	listed
 	ValueOmitted bool   `json:"valueOmitted,omitempty"`
 	Partition    uint32 `json:"partition,omitempty"`
 	Revision     uint64 `json:"revision,omitempty"`
-	// Resume, on the last line of what came together and on heartbeats, says where
-	// another watch can go on.
+	// Resume is the token for resuming the watch. It is set on the last line of each batch and on heartbeats.
 	Resume string `json:"resume,omitempty"`
 }
 
@@ -35,7 +34,7 @@ func (h *rest) watch(w http.ResponseWriter, r *http.Request) {
 	unbuffered(w.Header())
 	if r.Method == http.MethodHead {
 		w.Header().Set("Content-Type", lines)
-		return // a watch has no end
+		return // do not start an endless stream
 	}
 	out := json.NewEncoder(w)
 	out.SetEscapeHTML(false)
@@ -64,7 +63,7 @@ func (h *rest) watch(w http.ResponseWriter, r *http.Request) {
 		writeError(w, watchErr)
 		return
 	}
-	_ = out.Encode(errorOf(watchErr)) // the client may have gone
+	_ = out.Encode(errorOf(watchErr)) // the client may have disconnected
 }
 
 func watchRequest(r *http.Request) (*kvv1.WatchRequest, *connect.Error) {

@@ -63,7 +63,7 @@ func (h *rest) put(w http.ResponseWriter, r *http.Request, key []byte) {
 	writeWritten(w, status, written{Version: result.Version})
 }
 
-// written is the answer to a write that gave the key a new version.
+// writeResult is the response to a write that gave the key a new version.
 type written struct {
 	Value   *int64 `json:"value,omitempty,string"`
 	Version uint64 `json:"version,string"`

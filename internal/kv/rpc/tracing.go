@@ -15,9 +15,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// Trace makes a span of each call that Measure measures, within the trace that its client has begun. Paths and
-// arguments are left out, since they have keys and values: the usual instrumentation would show them.
-// A watch gets none: it has no end.
+// Trace creates a span for each call that Measure measures, continuing the client's trace. Unlike standard HTTP
+// instrumentation, it omits paths and arguments, because they contain keys and values. Watches are not traced, since
+// their duration is unbounded.
 func Trace(tracer trace.Tracer, api http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		protocol, call := callOf(r)
@@ -44,7 +44,7 @@ func Trace(tracer trace.Tracer, api http.Handler) http.Handler {
 	})
 }
 
-// isOurs tells whether an error is the server's, and not that of who called.
+// isServerError reports whether code indicates a server fault rather than a client error.
 func isOurs(code connect.Code) bool {
 	switch code {
 	case connect.CodeUnavailable, connect.CodeAborted, connect.CodeInternal, connect.CodeUnknown, connect.CodeDeadlineExceeded, connect.CodeResourceExhausted:
@@ -53,11 +53,12 @@ func isOurs(code connect.Code) bool {
 	return false
 }
 
-// nothing is a span that does nothing.
+// noopSpan is a span that records nothing.
 var nothing = trace.SpanFromContext(context.Background())
 
-// traceCommand makes a span of a command on its way through the cluster, if its call has one. Its events say which
-// nodes it went to. The time after that is network, and for a write the disks of most copies.
+// traceCommand starts a span for a command if its API call is being traced. The span's events record the nodes that the
+// command was routed to. The remaining time is spent in the network and, for a write, on the disks of a majority of
+// replicas.
 func (s *service) traceCommand(ctx context.Context, c *command.Call) trace.Span {
 	parent := trace.SpanFromContext(ctx)
 	if !parent.IsRecording() {
@@ -75,7 +76,7 @@ func (s *service) traceCommand(ctx context.Context, c *command.Call) trace.Span 
 	return span
 }
 
-// nameOf returns the name of a node, or its ID if it has none yet.
+// nodeName returns the name of a node, or its ID if the node is not in the map.
 func (s *service) nameOf(id cluster.NodeID) string {
 	if t, ok := s.backend.Placement(); ok {
 		if m := t.Map.Member(id); m != nil {

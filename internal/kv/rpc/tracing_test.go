@@ -11,7 +11,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 )
 
-// TestATraceHasTheWayToTheLeaderAndNothingThatIsStored also sees that it belongs to the client's trace.
+// TestTraceRecordsLeaderButNoUserData also checks that the spans belong to the client's trace.
 func TestATraceHasTheWayToTheLeaderAndNothingThatIsStored(t *testing.T) {
 	seats, spans := startCluster(t, 2, 1, 2), tracetest.NewSpanRecorder()
 	place, _ := seats[0].node.Placement()

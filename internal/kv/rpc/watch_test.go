@@ -33,7 +33,7 @@ type watcher struct {
 	token  []byte
 }
 
-// watch begins a watch; it has begun when it returns.
+// watch starts a watch and returns once it is established.
 func (s *seat) watch(r *kvv1.WatchRequest) *watcher {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
@@ -67,7 +67,7 @@ func (w *watcher) next(n int) []*kvv1.Event {
 func TestAWatchShowsWhatHappensToAKey(t *testing.T) {
 	t.Parallel()
 	seats, ctx := startCluster(t, 3, 4, 2), context.Background()
-	for i, s := range seats { // some hold the key's partition, some do not
+	for i, s := range seats { // only some nodes hold the key's partition
 		key := fmt.Sprint("k", i)
 		w := s.watch(watchKey(key))
 		first, err := seats[0].kv.Put(ctx, put(key, "1"))
@@ -93,8 +93,7 @@ func TestAWatchShowsWhatHappensToAKey(t *testing.T) {
 	}
 }
 
-// TestAWatchHasNoGapAndNothingTwiceWhileLeadersChange: also when it is given up and goes
-// on through another node with its token.
+// TestWatchIsExactlyOnceAcrossLeaderChanges also closes the watch periodically and resumes it on another node.
 func TestAWatchHasNoGapAndNothingTwiceWhileLeadersChange(t *testing.T) {
 	t.Parallel()
 	seats, ctx := startCluster(t, 3, 2, 3), context.Background()
@@ -163,17 +162,17 @@ func terms(s *seat) (sum uint64) {
 	return sum
 }
 
-// handOver gives partitions other leaders: at least one, if that is possible.
+// changeLeaders transfers the leadership of at least one partition, if possible.
 func handOver(seats []*seat) {
 	before, end := terms(seats[0]), time.Now().Add(time.Minute)
 	for terms(seats[0]) == before && time.Now().Before(end) {
-		// Refused while the other one is not known to have caught up.
+		// A transfer is rejected until the target is known to have caught up.
 		transferAll(seats)
-		time.Sleep(10 * time.Millisecond) // between two looks
+		time.Sleep(10 * time.Millisecond) // polling interval
 	}
 }
 
-// transferAll starts to give every partition another leader.
+// transferAll starts a leadership transfer for every partition.
 func transferAll(seats []*seat) {
 	for _, s := range seats {
 		status, err := s.node.Status(context.Background())
@@ -224,8 +223,7 @@ func TestAWatchOfWhatIsNotKeptAnyMoreSaysSo(t *testing.T) {
 	}
 }
 
-// TestAWatchOfAQuietKeyKeepsItsPlaceInABusyPartition: more happens to other keys than is
-// kept for watches.
+// TestWatchOfQuietKeySurvivesCompaction makes more changes to other keys than the watch history retains.
 func TestAWatchOfAQuietKeyKeepsItsPlaceInABusyPartition(t *testing.T) {
 	t.Parallel()
 	s, ctx := startCluster(t, 1, 1, 1)[0], context.Background()
@@ -243,8 +241,8 @@ func TestAWatchOfAQuietKeyKeepsItsPlaceInABusyPartition(t *testing.T) {
 	}
 }
 
-// TestAWatchHasNoGapWhileItsPartitionMoves, from node to node, each of which gets it as a
-// snapshot and a log; the one that held it before forgets it. Writes go on at every step.
+// TestWatchHasNoGapWhilePartitionMoves moves a partition from node to node, by snapshot and log, deleting the old
+// replica each time. It writes at every step.
 func TestAWatchHasNoGapWhileItsPartitionMoves(t *testing.T) {
 	t.Parallel()
 	seats := startCluster(t, 3, 1, 1)
@@ -304,7 +302,8 @@ func TestAWatchHasNoGapWhileItsPartitionMoves(t *testing.T) {
 	}
 }
 
-// TestAWatchGoesOnWhenItsPartitionIsSplit, on nodes with a copy and without one, and also with a token from before.
+// TestWatchContinuesAcrossSplits watches on nodes with and without a replica, and resumes from tokens issued before the
+// splits.
 func TestAWatchGoesOnWhenItsPartitionIsSplit(t *testing.T) {
 	t.Parallel()
 	seats, ctx := startCluster(t, 3, 1, 2), context.Background()
@@ -330,7 +329,7 @@ func TestAWatchGoesOnWhenItsPartitionIsSplit(t *testing.T) {
 			require.NoError(t, err)
 		}
 	}
-	for i, target := range targets { // with the token of the first watch, from before all splits
+	for i, target := range targets { // resume from the first watch's token, which predates all splits
 		watchers = append(watchers, seats[(i+2)%3].watch(with(target, func(r *kvv1.WatchRequest) {
 			r.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: watchers[2*i].token}
 		})))
@@ -352,7 +351,7 @@ func TestAWatchGoesOnWhenItsPartitionIsSplit(t *testing.T) {
 	require.Len(t, partitions, 4)
 }
 
-// split splits a partition, and returns when all nodes know who leads the new one.
+// split splits a partition and waits until all nodes know the child's leader.
 func split(t *testing.T, seats []*seat, parent uint32) {
 	t.Helper()
 	placement, _ := seats[0].node.Placement()
@@ -365,7 +364,7 @@ func split(t *testing.T, seats []*seat, parent uint32) {
 	}
 	require.Eventually(t, func() bool {
 		known := true
-		for _, s := range seats { // only who leads does it
+		for _, s := range seats { // succeeds only on the leader
 			_ = s.node.SplitPartition(context.Background(), cluster.SplitPartition{ClusterID: m.ClusterID, Partition: parent, Into: into, Splits: times})
 			placement, _ := s.node.Placement()
 			known = known && placement.Leaders[into].Leader.Node != ""

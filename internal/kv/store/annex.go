@@ -10,50 +10,50 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wyhash"
 )
 
-// Shelf is a sort of documents in the annex. Snapshots have the numbers.
+// Namespace is a category of metadata entries. The values are stored in snapshots and must not change.
 type Shelf uint8
 
-// The shelves.
+// The metadata namespaces.
 const (
-	Scripts      Shelf = 1 + iota // that were loaded, by digest
-	Libraries                     // of functions, by name
-	Transactions                  // of several partitions that are under way, by ID
-	Decisions                     // how such transactions ended, by ID
-	Settings                      // of the cluster that clients have changed, by name
-	Evaluated                     // the newest scripts that came to be run, by digest
+	Scripts      Shelf = 1 + iota // loaded scripts, by digest
+	Libraries                     // function libraries, by name
+	Transactions                  // locks of in-flight cross-partition transactions, by key
+	Decisions                     // outcomes of cross-partition transactions, by ID
+	Settings                      // cluster settings changed by clients, by name
+	Evaluated                     // most recently evaluated scripts, by digest
 	lastShelf    = Evaluated
 )
 
 const (
 	annexHeader = 9
-	// MaxAnnexBytes is the longest document that the annex takes.
+	// MaxMetadataBytes is the maximum size of a metadata value.
 	MaxAnnexBytes = 1 << 30
 )
 
-// annex is small documents that are part of the state and none of its keys: nothing that counts, lists,
-// follows or deletes keys meets them, and they raise no revision. What they say is not the store's
-// business.
+// metadata holds small entries that are part of the replicated state but are not keys. Operations that count, list,
+// watch or delete keys do not see them, and changing them does not increment the revision. The store does not interpret
+// the values.
 type annex struct {
-	shelves [lastShelf + 1]map[string][]byte // documents are never changed
-	frozen  bool                             // a snapshot has the maps, too
+	shelves [lastShelf + 1]map[string][]byte // values are immutable
+	frozen  bool                             // the maps are shared and must be copied before a write
 	bytes   int64
 }
 
-// Document returns a document, which may be kept and must not be changed, or nil if there is none.
-// It needs the lock for reading.
+// Metadata returns the value of a metadata entry, or nil if there is none. The value may be retained but must not be
+// modified. The caller must hold the read lock.
 func (s *Store) Document(shelf Shelf, name string) []byte { return s.annex.shelves[shelf][name] }
 
-// Documents returns how many documents a shelf has. It needs the lock for reading.
+// MetadataCount returns the number of entries in a namespace. The caller must hold the read lock.
 func (s *Store) Documents(shelf Shelf) int { return len(s.annex.shelves[shelf]) }
 
-// BorrowDocuments makes the store have the documents of another one. What either changes later is its own. It
-// needs the locks of both for writing.
+// ShareMetadataFrom replaces the store's metadata with a copy-on-write copy of another store's. The caller must hold
+// the write locks of both stores.
 func (s *Store) BorrowDocuments(from *Store) { s.annex = from.annex.freeze() }
 
-// DocumentsHash returns a number that is equal for two stores with the same documents. It needs the lock for reading.
+// MetadataHash returns a hash that is equal for stores with the same metadata. The caller must hold the read lock.
 func (s *Store) DocumentsHash() uint64 { return s.annex.hash() }
 
-// EachDocument returns a shelf's documents in the order of their names. It needs the lock for reading.
+// AllMetadata iterates over the entries of a namespace in name order. The caller must hold the read lock.
 func (s *Store) EachDocument(shelf Shelf) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		for _, name := range slices.Sorted(maps.Keys(s.annex.shelves[shelf])) {
@@ -64,8 +64,8 @@ func (s *Store) EachDocument(shelf Shelf) iter.Seq2[string, []byte] {
 	}
 }
 
-// PutDocument puts a copy of a document, of up to MaxAnnexBytes, in place of what has its name. Nil takes that away.
-// It needs the lock for writing.
+// PutMetadata sets an entry to a copy of value, which must not exceed MaxMetadataBytes. A nil value deletes the entry.
+// The caller must hold the write lock.
 func (s *Store) PutDocument(shelf Shelf, name string, document []byte) {
 	if len(document) > MaxAnnexBytes {
 		panic("store: metadata entry is too long")
@@ -94,7 +94,7 @@ func (a *annex) put(shelf Shelf, name string, document []byte) {
 	a.bytes += int64(len(name) + len(document))
 }
 
-// freeze returns the documents as they are now.
+// freeze returns a copy-on-write snapshot of the metadata.
 func (a *annex) freeze() annex {
 	a.frozen = true
 	return *a
@@ -118,7 +118,7 @@ func (a *annex) hash() (sum uint64) {
 	return sum
 }
 
-// encode returns what a snapshot has of the annex; see there.
+// encode returns the metadata section of a snapshot (see snapshot.go).
 func (a *annex) encode() []byte {
 	b := binary.LittleEndian.AppendUint64(nil, uint64(a.count()))
 	for shelf, m := range a.shelves {

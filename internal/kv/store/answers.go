@@ -7,54 +7,54 @@ import (
 )
 
 const (
-	// AnswersBytes bounds the answers that a store remembers, each with answerCost. It is
-	// part of the state's meaning: replicas must forget the same answers.
+	// IdempotencyBytes limits the total size of a store's idempotency records, counting idempotencyOverhead for each.
+	// It affects the replicated state: all replicas must evict the same records.
 	AnswersBytes = 1 << 20
-	// MaxAnswerBytes is the longest answer that can be remembered.
+	// MaxReplyBytes is the size of the largest reply that can be recorded.
 	MaxAnswerBytes = AnswersBytes / 4 * 3
-	// answerCost is what an answer takes beside its own bytes: header and index.
+	// idempotencyOverhead is the cost of a record in addition to its reply: header and index entry.
 	answerCost = answerHeader + 40
 
 	answerHeader     = 44
 	answerChunkBytes = 16 << 10
 )
 
-// RequestID names a request whose answer is remembered: a hash of its idempotency key.
+// RequestID identifies a request whose reply is recorded. It is a hash of the request's idempotency key.
 type RequestID [16]byte
 
-// Fingerprint is a hash of what a request asks for.
+// Fingerprint is a hash of a request's content.
 type Fingerprint [16]byte
 
-// answers remembers what writes were answered, so that a write that is sent again is not
-// executed again. It is part of the state: replicas decide by it whether to execute. The
-// oldest go first, when their time is over or when there are too many.
+// idempotencyLog records the replies to writes, so that a retried write is not executed twice. It is part of the
+// replicated state, because replicas use it to decide whether to execute a write. Records are evicted oldest first,
+// when they expire or the size limit is reached.
 //
-// Answers lie in chunks that are only appended to, so that a snapshot can go on reading
-// them, and a snapshot holds the same bytes:
+// Records are stored in append-only chunks, so that a snapshot can keep reading them. A snapshot uses the same
+// encoding:
 //
 //	+----+-------------+----------+--------+--------+
-//	| id | fingerprint | expireAt | length | answer |   little endian; expireAt in
+//	| id | fingerprint | expireAt | length | reply  |   little endian; expireAt in
 //	+----+-------------+----------+--------+--------+   milliseconds since the Unix epoch
 //	  16       16           8         4      length
 type answers struct {
 	chunks []answerChunk // oldest first
-	first  uint64        // number of chunks[0]
+	first  uint64        // sequence number of chunks[0]
 	count  int
-	size   int // bytes of all answers, with answerCost for each
-	held   int // bytes of all chunks
+	size   int // size of all replies, plus idempotencyOverhead for each
+	held   int // capacity of all chunks
 	index  map[RequestID]answerPlace
 }
 
-// answerChunk is the answers from head on.
+// idempotencyChunk is a buffer whose live records start at head.
 type answerChunk struct {
 	buf  []byte
 	head int
 }
 
-// answerPlace is the number of a chunk and the offset in it.
+// idempotencyPos is the chunk number and offset of a record.
 type answerPlace struct{ chunk, offset uint64 }
 
-// storedAnswer is the bytes of one answer and what follows it in the chunk.
+// idempotencyRecord is an encoded record, followed by the rest of its chunk.
 type storedAnswer []byte
 
 func (a storedAnswer) id() RequestID            { return RequestID(a) }
@@ -63,9 +63,8 @@ func (a storedAnswer) expireAt() int64          { return int64(binary.LittleEndi
 func (a storedAnswer) size() int                { return answerHeader + int(binary.LittleEndian.Uint32(a[40:])) }
 func (a storedAnswer) answer() []byte           { return a[answerHeader:a.size():a.size()] }
 
-// Answer returns what a request was answered, unless that is forgotten or expired at now
-// (milliseconds since the Unix epoch), and what it asked for. The answer lies in the
-// store's memory. It needs the lock for reading.
+// LookupReply returns the recorded fingerprint and reply of a request, unless the record was evicted or has expired at
+// now (Unix milliseconds). The reply aliases the store's memory. The caller must hold the read lock.
 func (s *Store) Answer(id RequestID, now int64) (asked Fingerprint, answer []byte, ok bool) {
 	place, ok := s.answers.index[id]
 	if !ok {
@@ -78,10 +77,9 @@ func (s *Store) Answer(id RequestID, now int64) (asked Fingerprint, answer []byt
 	return a.fingerprint(), a.answer(), true
 }
 
-// Remember keeps the answer to a request until expireAt, which is not before now (both in
-// milliseconds since the Unix epoch), or until younger ones need its room. It changes
-// neither the keys nor the revision, and Clear does not undo it. The answer is copied, and
-// has up to MaxAnswerBytes. It needs the lock for writing.
+// RecordReply keeps a copy of a request's reply until expireAt, or until newer records evict it. Both times are in Unix
+// milliseconds, and expireAt must not be before now. The reply must not exceed MaxReplyBytes. RecordReply changes
+// neither the keys nor the revision, and Clear does not undo it. The caller must hold the write lock.
 func (s *Store) Remember(id RequestID, asked Fingerprint, answer []byte, expireAt, now int64) {
 	if len(answer) > MaxAnswerBytes {
 		panic("store: idempotency record is too long")
@@ -92,7 +90,7 @@ func (s *Store) Remember(id RequestID, asked Fingerprint, answer []byte, expireA
 	s.answers.add(id, asked, answer, expireAt)
 }
 
-// add puts an answer behind all others.
+// add appends a record.
 func (m *answers) add(id RequestID, asked Fingerprint, answer []byte, expireAt int64) {
 	size := answerHeader + len(answer)
 	last := len(m.chunks) - 1
@@ -114,14 +112,14 @@ func (m *answers) add(id RequestID, asked Fingerprint, answer []byte, expireAt i
 	m.size += answerCost + len(answer)
 }
 
-// oldest returns the oldest answer, which must be there.
+// oldest returns the oldest record. The log must not be empty.
 func (m *answers) oldest() storedAnswer {
 	return storedAnswer(m.chunks[0].buf[m.chunks[0].head:])
 }
 
 func (m *answers) forgetOldest() {
 	a, c := m.oldest(), &m.chunks[0]
-	// The same request may have been answered again after its first answer expired.
+	// The same request may have been recorded again after its first record expired.
 	if id := a.id(); m.index[id] == (answerPlace{chunk: m.first, offset: uint64(c.head)}) {
 		delete(m.index, id)
 	}
@@ -137,11 +135,11 @@ func (m *answers) forgetOldest() {
 	m.chunks = m.chunks[:len(m.chunks)-1]
 }
 
-// memory returns the bytes that the answers take from the process.
+// memory returns the memory used by the log, in bytes.
 func (m *answers) memory() int64 { return int64(m.held + m.count*(answerCost-answerHeader)) }
 
-// hash is equal for the same answers in the same order, which decides what is forgotten
-// next.
+// hash is equal for logs with the same records in the same order. The order matters because it determines which record
+// is evicted next.
 func (m *answers) hash() (sum uint64) {
 	const seed = 0x616e73
 	for _, c := range m.chunks {

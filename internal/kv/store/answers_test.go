@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// remembered is an answer as a test knows it.
+// modelRecord is an idempotency record in the model.
 type remembered struct {
 	id       RequestID
 	asked    Fingerprint
@@ -17,7 +17,7 @@ type remembered struct {
 	expireAt int64
 }
 
-// memoryModel is what the memory of answers should be: a list, oldest first.
+// idempotencyModel is the reference model of idempotencyLog: a list, oldest first.
 type memoryModel []remembered
 
 func (m memoryModel) size() (n int) {
@@ -34,7 +34,7 @@ func (m memoryModel) remember(a remembered, now int64) memoryModel {
 	return append(m[:len(m):len(m)], a)
 }
 
-// find returns the youngest answer to a request.
+// find returns the newest record of a request.
 func (m memoryModel) find(id RequestID) (found remembered, ok bool) {
 	for _, a := range m {
 		if a.id == id {
@@ -44,8 +44,8 @@ func (m memoryModel) find(id RequestID) (found remembered, ok bool) {
 	return found, ok
 }
 
-// TestAnswersAreRememberedUntilTheirTimeOrRoomIsOver: by a store, by one that got its
-// snapshot, and by a snapshot that was taken before others were forgotten.
+// TestIdempotencyRecordsKeptUntilExpiredOrEvicted compares the model with a store, with a store restored from its
+// snapshot, and with a snapshot taken before later evictions.
 func TestAnswersAreRememberedUntilTheirTimeOrRoomIsOver(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, now := New(1), int64(1000)
@@ -113,8 +113,8 @@ func TestAnswersAreRememberedUntilTheirTimeOrRoomIsOver(t *testing.T) {
 	})
 }
 
-// TestTheMemoryOfAnswersIsNoData: nothing that looks at keys sees it. Only the memory that
-// the store takes tells of it.
+// TestIdempotencyRecordsAreNotKeys checks that the records are invisible to key operations and affect only the memory
+// usage.
 func TestTheMemoryOfAnswersIsNoData(t *testing.T) {
 	s := New(1)
 	s.KeepHistory(1 << 16)
@@ -142,7 +142,7 @@ func TestTheMemoryOfAnswersIsNoData(t *testing.T) {
 }
 
 func TestWithoutAnswersASnapshotHasTheFormatThatEarlierVersionsRead(t *testing.T) {
-	b, err := os.ReadFile("testdata/golden/2.snapshot") // written by a version that knew no answers
+	b, err := os.ReadFile("testdata/golden/2.snapshot") // written by a version without idempotency records
 	require.NoError(t, err)
 	s := load1(t, b)
 	require.Equal(t, b, snapshotBytes(t, s))

@@ -7,9 +7,8 @@ import (
 )
 
 const (
-	// minChunk and maxChunk bound the size of a chunk in bytes. Chunks start
-	// small, so that a thousand nearly empty partitions cost little, and grow
-	// with the arena, so that about a hundredth of it is unused tails.
+	// minChunk and maxChunk bound the size of a chunk in bytes. Chunks start small, so that a thousand nearly empty
+	// partitions cost little. They grow with the arena, so that their unused tails are about 1% of it.
 	minChunk = 4 << 10
 	maxChunk = 256 << 10
 	// A record above largeRecord gets a chunk of its own.
@@ -20,7 +19,7 @@ const (
 	chunkBits = locationBits - unitBits
 )
 
-// location says where a record is; 0 is nowhere.
+// location is the address of a record in the arena; 0 means none.
 type location uint64
 
 func makeLocation(chunk uint32, offset int) location {
@@ -34,27 +33,26 @@ func (l location) offset() int   { return int(l&(1<<unitBits-1)) << 3 }
 type arena struct {
 	chunks []chunk  // by number; number 0 is never used
 	vacant []uint32 // numbers of chunks that were freed
-	groups groups   // has the chunks that take new records
-	held   int64    // bytes of all chunks
-	used   int64    // bytes of all records, dead or alive
-	live   int64    // bytes of all live records
+	groups groups   // tracks the open chunks, which take new records
+	held   int64    // capacity of all chunks
+	used   int64    // size of all records, live or dead
+	live   int64    // size of all live records
 }
 
 type chunk struct {
-	data  []byte // len: used; cap: size; nil: vacant, or given to another store
-	tally *tally // nil: none of its records has counted
+	data  []byte // nil if the chunk is vacant or was given to another store
+	tally *tally // nil until one of its records is tallied
 	live  int32  // bytes of the live records, in units of 8
-	// epoch is the snapshot epoch in which the chunk was made: a snapshot that
-	// is younger than the chunk may look into it.
+	// epoch is the snapshot epoch in which the chunk was allocated. Snapshots taken later may reference it.
 	epoch uint32
-	// lowest and highest bound the slots of its records.
+	// minSlot and maxSlot bound the hash slots of its records.
 	lowest, highest uint16
-	group           uint8 // that it was opened for
+	group           uint8 // slot group the chunk was opened for
 }
 
 func (c *chunk) liveBytes() int64 { return int64(c.live) << 3 }
 
-// record returns nil if the chunk was given to another store.
+// record returns the record at l, or nil if its chunk was given to another store.
 func (a *arena) record(l location) record {
 	if data := a.chunks[l.chunk()].data; data != nil {
 		return record(data[l.offset():])
@@ -64,8 +62,9 @@ func (a *arena) record(l location) record {
 
 func (a *arena) isOpen(n uint32) bool { return a.groups.open[a.chunks[n].group] == n }
 
-// allocate makes room for a record of a slot and counts it as live; enter must follow. aside: it is
-// not to be handed over unseen.
+// allocate reserves space for a record in the given hash slot and counts it as live. The caller must then call
+// addToTally. If inspectOnSplit is set, the record goes into a chunk that a split cannot hand over without examining
+// its records.
 func (a *arena) allocate(size int, slot uint16, aside bool, epoch uint32) (location, record) {
 	group, lowest, highest := anySlot, uint16(0), uint16(ring.Slots-1)
 	if !aside {
@@ -89,7 +88,7 @@ func (a *arena) allocate(size int, slot uint16, aside bool, epoch uint32) (locat
 	return makeLocation(n, offset), record(c.data[offset:])
 }
 
-// enter takes note of what a record says, and leave that it does not any more.
+// addToTally adds a record to its chunk's tally, and removeFromTally subtracts it.
 func (a *arena) enter(l location, r record) {
 	if !r.isTallied() {
 		return
@@ -107,8 +106,8 @@ func (a *arena) leave(l location, r record) {
 	}
 }
 
-// nextChunk returns the size of the next chunk: up to a 32nd of what a group has, in steps
-// that Go's allocator has.
+// nextChunkSize returns the size of the next chunk: up to 1/32 of a group's share of the arena, rounded to a size class
+// of Go's allocator.
 func (a *arena) nextChunk() int {
 	size := minChunk
 	for size < maxChunk && int64(size*a.groups.count()) <= a.held/64 {
@@ -133,7 +132,7 @@ func (a *arena) addChunk(size int, epoch uint32) uint32 {
 		}
 		n = uint32(len(a.chunks))
 		if n >= 1<<chunkBits {
-			// 128 GiB at the very least: memory ends long before.
+			// This takes at least 128 GiB, so memory runs out long before.
 			panic(fmt.Sprintf("store: a partition holds more than %d chunks", n))
 		}
 		a.chunks = append(a.chunks, chunk{})
@@ -146,8 +145,7 @@ func (a *arena) addChunk(size int, epoch uint32) uint32 {
 	return n
 }
 
-// release counts a record as dead and tells whether its chunk holds no live
-// record any more and can be freed.
+// release counts a record as dead and reports whether its chunk has no live records left and can be freed.
 func (a *arena) release(l location, r record) (empty bool) {
 	a.leave(l, r)
 	c, size := &a.chunks[l.chunk()], r.size()
@@ -164,7 +162,7 @@ func (a *arena) free(n uint32) int {
 	return size
 }
 
-// drop forgets a chunk with all that is in it. Its number is not used again: the index may still have it.
+// drop discards a chunk and its records. Its number is not reused yet, because the index may still reference it.
 func (a *arena) drop(n uint32) {
 	c := &a.chunks[n]
 	a.held -= int64(cap(c.data))
@@ -173,7 +171,7 @@ func (a *arena) drop(n uint32) {
 	*c = chunk{}
 }
 
-// vacateAll lets new chunks have the numbers of all that were dropped.
+// recycleDropped makes the numbers of all dropped chunks available for reuse.
 func (a *arena) vacateAll() {
 	a.vacant = a.vacant[:0]
 	for n := len(a.chunks) - 1; n > 0; n-- {

@@ -25,9 +25,8 @@ func filled(keys, valueBytes int) *Store {
 	return s
 }
 
-// TestMemoryPerKey holds the cost of a key of 16 bytes with a value of 64 bytes
-// below what Redis takes for it (170 to 176 bytes), for one partition and for a
-// node with 64.
+// TestMemoryPerKey checks that a 16-byte key with a 64-byte value uses less memory than in Redis (170 to 176 bytes),
+// with one partition and with 64.
 func TestMemoryPerKey(t *testing.T) {
 	const keys = 200_000
 	for _, partitions := range []int{1, 64} {
@@ -99,8 +98,8 @@ func BenchmarkSet(b *testing.B) {
 	}
 }
 
-// BenchmarkLongestSet reports how much processor time the slowest of a million
-// insertions takes: the pause that one of them can mean for others.
+// BenchmarkLongestSet reports the CPU time of the slowest of a million insertions, which is the longest pause that one
+// insertion can cause.
 func BenchmarkLongestSet(b *testing.B) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

@@ -8,33 +8,32 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tree"
 )
 
-// Collection is what a key with elements holds: few of them packed into its record, or many
-// of them in trees. Its record has, little endian:
+// Collection is the value of a key of any type but string. A small collection is packed into the key's record, and a
+// large one is stored in trees. The record's value is, little endian:
 //
-//	+-------+-----+----------------------+--------+
-//	| flags | due | node, count, height  | packed |
-//	+-------+-----+----------------------+--------+
-//	    1      8     4     4      1, for each tree
+//	+-------+--------+----------------------+--------+
+//	| flags | expiry | node, count, height  | packed |
+//	+-------+--------+----------------------+--------+
+//	    1       8       4     4      1, for each tree
 //
-// The two lowest bits of flags are the number of trees, the highest says that due is there.
+// The two lowest bits of flags are the number of trees. The highest bit is set if expiry is present.
 type Collection struct {
-	// Mark is the type's own, below 1<<5.
+	// TypeFlags holds five bits whose meaning is defined by the value type.
 	Mark uint8
-	// Due is when the first of the elements expires, in milliseconds since the Unix epoch;
-	// 0: none does.
+	// NextExpiry is the earliest expiry time of any element, in Unix milliseconds, or 0 if none expires.
 	Due int64
-	// Trees have the elements, one of most kinds and two of sorted sets; if there are none,
-	// Packed has them. The first of a stream is always there.
+	// Trees hold the elements: one tree for most kinds, and two for sorted sets. If there are no trees, Packed holds
+	// the elements. The first element of a stream is always in Packed.
 	Trees  [2]tree.Root
 	Packed tree.Elements
 
-	stored bool // it came out of a record
+	stored bool // the collection was read from a record
 }
 
-// IsLarge tells whether the elements are in trees.
+// IsLarge reports whether the elements are stored in trees.
 func (c *Collection) IsLarge() bool { return c.Trees[0].Node != 0 }
 
-// roots returns the trees that there are.
+// roots returns the roots of the trees in use.
 func (c *Collection) roots() []tree.Root {
 	n := 0
 	for n < len(c.Trees) && c.Trees[n].Node != 0 {
@@ -43,7 +42,7 @@ func (c *Collection) roots() []tree.Root {
 	return c.Trees[:n]
 }
 
-// hasTrees tells whether what the key holds is more than its record.
+// hasTrees reports whether the value has data outside its record.
 func (i Item) hasTrees() bool { return i.Kind != String && i.Value[0]&treesMask != 0 }
 
 func (r record) hasTrees() bool {
@@ -57,19 +56,19 @@ const (
 	rootBytes = 9
 )
 
-// Collection returns the elements of a key that is no string. They lie in the store's memory.
+// Collection decodes the value of a non-string key. The result aliases the store's memory.
 func (i Item) Collection() (c Collection) {
 	c.Read(i)
 	return c
 }
 
-// Read makes a new Collection that which an item has.
+// Read decodes an item's value into c, which must be the zero Collection.
 func (c *Collection) Read(i Item) {
 	c.decode(i.Value)
 	c.stored = true
 }
 
-// Due is that of the key's collection, for who needs nothing else of it.
+// NextExpiry returns Collection.NextExpiry without decoding the rest of the collection.
 func (i Item) Due() int64 {
 	if i.Value[0]&dueFlag == 0 {
 		return 0
@@ -77,7 +76,7 @@ func (i Item) Due() int64 {
 	return int64(binary.LittleEndian.Uint64(i.Value[1:]))
 }
 
-// decode takes a record's value apart, which is sound.
+// decode parses a record's value, which must be well-formed.
 func (c *Collection) decode(b []byte) {
 	flags := b[0]
 	b = b[1:]
@@ -92,7 +91,7 @@ func (c *Collection) decode(b []byte) {
 	c.Packed = b
 }
 
-// doomTrees gives up the trees of a record.
+// discardTrees queues the trees of a record for Reclaim.
 func (s *Store) doomTrees(r record) {
 	c := r.item().Collection()
 	for _, root := range c.roots() {
@@ -117,10 +116,10 @@ func (c *Collection) append(dst []byte) []byte {
 	return append(dst, c.Packed...)
 }
 
-// possibleTrees are the numbers of trees that a kind may have.
+// validTreeCounts lists the numbers of trees that each kind may have.
 var possibleTrees = map[Kind][]uint8{Hash: {0, 1, 2}, List: {0, 1}, Set: {0, 1}, SortedSet: {0, 2}, Stream: {0, 1}}
 
-// checkCollection tells what is wrong with a value that a snapshot has for a collection.
+// checkCollection validates a collection value read from a snapshot.
 func checkCollection(kind Kind, b []byte) error {
 	switch {
 	case len(b) == 0:
@@ -138,11 +137,11 @@ func checkCollection(kind Kind, b []byte) error {
 	return nil
 }
 
-// due is when a record must be looked at because something in it expires; 0: never.
+// nextExpiry returns the earliest expiry time of the key or any of its elements, or 0 if there is none.
 func (r record) due() int64 {
 	at := r.expireAt()
 	if r.kind() != Hash {
-		return at // nothing else has elements that expire
+		return at // only hashes have elements that expire
 	}
 	value := r.item().Value
 	if value[0]&dueFlag == 0 {
@@ -154,10 +153,9 @@ func (r record) due() int64 {
 	return at
 }
 
-// Put makes key hold a collection until expireAt, which is as for Set, and gives it a new
-// version. The collection is that which the key held, with changes, or a new one; it must have
-// elements. Its packed ones lie in the store's memory then, but for those of a sorted set. It needs the lock for
-// writing.
+// Put stores a collection under key and gives the key a new version. expireAt is as for Set. The collection must be
+// non-empty, and either new or a modified version of the key's current one. Afterwards c.Packed aliases the store's
+// memory, except for sorted sets. The caller must hold the write lock.
 func (s *Store) Put(key []byte, kind Kind, c *Collection, expireAt int64) {
 	s.revision++
 	s.scratch = c.append(s.scratch[:0])
@@ -173,10 +171,10 @@ func (s *Store) Put(key []byte, kind Kind, c *Collection, expireAt int64) {
 	c.stored = true
 }
 
-// roomBytes is what packed elements take while they are changed.
+// editBufferBytes is the size of the buffers used to edit packed elements.
 const roomBytes = 2 << 10
 
-// Room lends memory to who changes packed elements. It needs the lock for writing.
+// GetBuffer returns a pooled buffer for editing packed elements. The caller must hold the write lock.
 func (s *Store) Room() []byte {
 	if n := len(s.rooms); n > 0 {
 		room := s.rooms[n-1]
@@ -186,18 +184,18 @@ func (s *Store) Room() []byte {
 	return make([]byte, 0, roomBytes)
 }
 
-// GiveBack takes back what Room has lent, in which nobody looks any more. What outgrew it is left.
+// PutBuffer returns a buffer from GetBuffer to the pool, unless it has grown. The caller must not use it afterwards.
 func (s *Store) GiveBack(room []byte) {
 	if cap(room) == roomBytes {
 		s.rooms = append(s.rooms, room[:0])
 	}
 }
 
-// maxLeftover is the room for putting records together that stays from one to the next.
+// maxScratchBytes is the largest scratch buffer that is kept between calls to Put.
 const maxLeftover = 64 << 10
 
-// SetExpiry changes when a key ceases to exist, and gives it a new version. The key must be
-// there. It needs the lock for writing.
+// SetExpiry changes the expiry time of an existing key and gives the key a new version. The caller must hold the write
+// lock.
 func (s *Store) SetExpiry(key []byte, expireAt int64) {
 	it, _ := s.Get(key)
 	s.revision++
@@ -205,12 +203,10 @@ func (s *Store) SetExpiry(key []byte, expireAt int64) {
 	s.set(key, it.Value, it.Kind, expireAt, s.revision, true)
 }
 
-// DeleteEmpty is Delete for a key whose collection has lost its last element, and with it its
-// trees.
+// DeleteEmpty is Delete for a collection that has lost its last element, and whose trees are therefore already freed.
 func (s *Store) DeleteEmpty(key []byte) { s.take(key, ChangeDelete, true) }
 
-// Rename makes a key hold what another one does, which is then gone. Both names must differ,
-// and from must be there. It needs the lock for writing.
+// Rename moves a value to another key. from must exist and differ from to. The caller must hold the write lock.
 func (s *Store) Rename(from, to []byte) {
 	it, _ := s.Get(from)
 	s.revision++
@@ -219,8 +215,7 @@ func (s *Store) Rename(from, to []byte) {
 	s.take(from, ChangeDelete, true)
 }
 
-// Copy makes a key hold the same as another one, which must be there. It needs the lock for
-// writing.
+// Copy copies the value of from, which must exist, to another key. The caller must hold the write lock.
 func (s *Store) Copy(from, to []byte) {
 	it, _ := s.Get(from)
 	if it.Kind == String {
@@ -236,7 +231,7 @@ func (s *Store) Copy(from, to []byte) {
 	s.Put(to, it.Kind, &c, it.ExpireAt)
 }
 
-// noteItem notes that a key holds what a key held.
+// recordItemChange records that key is set to an existing item's value.
 func (s *Store) noteItem(key []byte, it Item, expireAt int64) {
 	value := it.Value
 	if it.Kind != String {
@@ -245,7 +240,7 @@ func (s *Store) noteItem(key []byte, it Item, expireAt int64) {
 	s.noteChange(ChangeSet, it.Kind, key, value, expireAt)
 }
 
-// Tree returns a tree of a collection for use: number n of its kind.
+// Tree returns a handle for tree n of a collection of the given kind.
 func (s *Store) Tree(kind Kind, n int, root tree.Root) tree.Tree {
 	return tree.Tree{Root: root, Nodes: (*treeNodes)(s), Order: s.order(kind, n)}
 }

@@ -1,9 +1,9 @@
 package store
 
-// NoteCommand counts a command that has changed something. Only this copy counts: no snapshot has the number. It needs
-// the lock for writing.
+// CountCommand counts a command that modified data. The count is local to this replica and is not stored in snapshots.
+// The caller must hold the write lock.
 func (s *Store) NoteCommand() { s.commands++ }
 
-// Commands returns how many commands have changed something since this copy was made or restored. It needs the lock for
-// reading.
+// Commands returns the number of commands that modified data since this store was created or restored. The caller must
+// hold the read lock.
 func (s *Store) Commands() uint64 { return s.commands }

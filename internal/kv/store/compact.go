@@ -5,36 +5,33 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wyhash"
 )
 
-// Arenas are compacted in small steps: every write that may leave garbage also
-// pays for a bounded piece of the work, so there is no pause and no goroutine.
-// A node that is short of memory tolerates less garbage (LimitGarbage) and
-// compacts without writes (Compact).
+// Arenas are compacted incrementally: every write that may create garbage does a bounded amount of compaction, so there
+// are no pauses and no background goroutine. A node that is low on memory tolerates less garbage (LimitGarbage) and
+// compacts without waiting for writes (Compact).
 const (
 	// Compaction runs while more than 1/divisor of the arena is dead. With the
 	// largest divisor it copies 39 bytes to free one.
 	defaultDivisor = 4
 	maxDivisor     = 40
-	// compactFloor is the garbage in bytes below which it is not worth the work.
+	// compactFloor is the amount of garbage, in bytes, below which compaction is not worthwhile.
 	compactFloor = 64 << 10
-	// A write of n bytes pays for looking at 1.5 x divisor x n + compactBase
-	// bytes. At least 1/divisor of the best victim is dead, so that stays ahead
-	// of any stream of writes.
+	// A write of n bytes scans 1.5 x divisor x n + compactBase bytes. At least 1/divisor of the best victim is dead, so
+	// compaction keeps ahead of any write load.
 	compactBase = 512
-	// maxCompactStep bounds what a single write pays.
+	// maxCompactStep bounds the bytes scanned by a single write.
 	maxCompactStep = 4 << 20
 )
 
-// compaction is a walk through one chunk that moves its live records away.
+// compaction is the state of a scan that moves the live records out of one chunk, the victim.
 type compaction struct {
-	victim uint32 // 0: none
+	victim uint32 // 0 if there is none
 	offset int
-	// notBefore is how much garbage there must be before looking for a victim
-	// again, after a search that found none.
+	// notBefore is the amount of garbage required before searching for a victim again, after a search that found none.
 	notBefore int64
 }
 
-// LimitGarbage makes the store compact while dead records take more than 1/divisor of its arena. The divisor is
-// clamped to what is worth the copying. It needs the lock for writing.
+// LimitGarbage makes the store compact while dead records take more than 1/divisor of its arena. The divisor is clamped
+// to the range in which compaction is worthwhile. The caller must hold the write lock.
 func (s *Store) LimitGarbage(divisor int) {
 	if divisor > s.divisor {
 		s.compact.notBefore = 0
@@ -44,15 +41,15 @@ func (s *Store) LimitGarbage(divisor int) {
 
 func (s *Store) deadDivisor() int { return min(max(s.divisor, defaultDivisor), maxDivisor) }
 
-// Compact looks at about budget bytes of records and frees the chunks with the most garbage. It needs the lock for
-// writing, and must not run between find and the use of what find returned.
+// Compact scans about budget bytes of records, freeing the chunks with the most garbage. It moves records, so it must
+// not run between a call to find and the use of its result. The caller must hold the write lock.
 func (s *Store) Compact(budget int) {
 	for budget > 0 && (s.compact.victim != 0 || s.chooseVictim()) {
 		victim := s.compact.victim
 		c := &s.arena.chunks[victim]
 		if s.compact.offset >= len(c.data) {
-			// A chunk goes with its last live record, except when that died
-			// while the chunk was still open.
+			// A chunk is normally freed with its last live record, but not if that record died while the chunk was
+			// still open.
 			s.freeChunk(victim)
 			budget -= compactBase
 			continue
@@ -61,18 +58,18 @@ func (s *Store) Compact(budget int) {
 		size := r.size()
 		s.moveIfLive(makeLocation(victim, s.compact.offset), r)
 		budget -= size
-		if s.compact.victim == victim { // else it was freed with its last live record
+		if s.compact.victim == victim { // otherwise it was freed with its last live record
 			s.compact.offset += size
 		}
 	}
 }
 
-// compactSome does a piece of work that fits a write of that many bytes.
+// compactSome does an amount of compaction proportional to a write of the given size.
 func (s *Store) compactSome(written int) {
 	s.Compact(min(s.deadDivisor()*written*3/2+compactBase, maxCompactStep))
 }
 
-// hasGarbage tells whether there is enough garbage to look for a victim.
+// hasGarbage reports whether there is enough garbage to search for a victim.
 func (s *Store) hasGarbage() bool {
 	a := &s.arena
 	garbage := a.used - a.live
@@ -94,7 +91,7 @@ func (s *Store) moveIfLive(l location, r record) {
 	}
 }
 
-// move copies the record of an entry to an open chunk, and returns the entry that must take its place.
+// move copies an entry's record to an open chunk and returns the replacement entry.
 func (s *Store) move(e entry, r record) entry {
 	to, room := s.arena.allocate(r.size(), ring.Slot(r.key()), r.hasTrees() || s.apart.has(r.key()), s.index.epoch)
 	copy(room, r[:r.size()])
@@ -103,8 +100,8 @@ func (s *Store) move(e entry, r record) entry {
 	return makeEntry(e.tag(), to, e.expires())
 }
 
-// chooseVictim picks the chunk with the least live bytes in proportion, if there
-// is enough garbage. Chunks that a snapshot holds would not give memory back.
+// chooseVictim picks the chunk with the lowest live ratio, if there is enough garbage. It skips chunks pinned by a
+// snapshot, since compacting them would free no memory.
 func (s *Store) chooseVictim() bool {
 	if !s.hasGarbage() {
 		return false

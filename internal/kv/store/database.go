@@ -7,22 +7,21 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wyhash"
 )
 
-// Keys say in their names which database they belong to; see ring.Layout. databases counts those of whole databases, by
-// number. What is left of all keys are those of database 0, where that is spread.
+// databases holds the key counts of the single-partition databases, by number. A key's name encodes its database; see
+// ring.Layout. All remaining keys belong to database 0, if that database is sharded.
 type databases [ring.Databases]DatabaseKeys
 
-// DatabaseKeys is how many keys a database has, and how many of them expire. Both count expired ones
-// until they are deleted.
+// DatabaseKeys counts the keys of a database and those of them that have an expiry time. Both counts include expired
+// keys until they are deleted.
 type DatabaseKeys struct {
 	Keys int
 	times
 }
 
-// Expiring returns how many keys expire and the mean of their expiry times, in milliseconds since the
-// Unix epoch.
+// Expiring returns the number of keys with an expiry time and the mean of those times, in Unix milliseconds.
 func (d *DatabaseKeys) Expiring() (keys int, mean int64) { return d.count, d.mean() }
 
-// Database returns how many keys a database has. It needs the lock for reading.
+// Database returns the key counts of a database. The caller must hold the read lock.
 func (s *Store) Database(number int) DatabaseKeys {
 	if number > 0 {
 		return s.databases[number%ring.Databases]
@@ -35,10 +34,10 @@ func (s *Store) Database(number int) DatabaseKeys {
 	return rest
 }
 
-// of returns the counts to which a key of a whole database belongs.
+// of returns the counts for a key of a single-partition database.
 func (d *databases) of(key []byte) *DatabaseKeys { return &d[ring.Database(key)%ring.Databases] }
 
-// noteSet takes note of a key that gets a value; old is nil if it is new.
+// recordSet updates the counts for a key that is being set. old is nil for a new key.
 func (d *databases) noteSet(key []byte, old record, expireAt int64) {
 	counts := d.of(key)
 	if old == nil {
@@ -49,7 +48,7 @@ func (d *databases) noteSet(key []byte, old record, expireAt int64) {
 	counts.add(expireAt)
 }
 
-// noteGone takes note of a key that is deleted.
+// recordDelete updates the counts for a key that is being deleted.
 func (d *databases) noteGone(key []byte, expireAt int64) {
 	counts := d.of(key)
 	counts.Keys--
@@ -57,15 +56,15 @@ func (d *databases) noteGone(key []byte, expireAt int64) {
 }
 
 const (
-	// clearAtOnce is how many keys ClearDatabase looks for before it deletes them.
+	// clearBatchKeys is how many keys ClearDatabase scans before it deletes the matches.
 	clearAtOnce = 1000
-	// keepBytes is how much of others ClearDatabase puts aside.
+	// maxPreservedBytes is how much data of other databases ClearDatabase will copy.
 	keepBytes = 64 << 20
 )
 
-// ClearDatabase removes all keys of a database. That takes no time if the store has no others. Else it looks
-// at all keys, and deletes those that go or puts those that stay aside: the fewer of the two. It needs the
-// lock for writing.
+// ClearDatabase removes all keys of a database. It takes constant time if the store has no other keys. Otherwise it
+// scans all keys, and either deletes the database's keys or clears the store and restores the others, whichever touches
+// fewer keys. The caller must hold the write lock.
 func (s *Store) ClearDatabase(number int) {
 	keys := s.Database(number).Keys
 	switch {
@@ -103,8 +102,8 @@ func (s *Store) ClearDatabase(number int) {
 	}
 }
 
-// clearAround puts the keys of other databases aside, clears the store, and puts them back. It does
-// nothing, and returns false, if they are large.
+// clearAndRestoreOthers copies the keys of other databases, clears the store, and restores them. If they are too large,
+// it does nothing and returns false.
 func (s *Store) clearAround(number int) bool {
 	var others []storedItem
 	size := 0

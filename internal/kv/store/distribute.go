@@ -9,22 +9,20 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tree"
 )
 
-// Distribute reads a snapshot and puts each key, with its version, into the store that to returns
-// for it; nil leaves it out. shift, in milliseconds, is added to all times at which something
-// expires. So the keys of one store come into several, and those of several into one: BeginAt
-// must follow.
+// Distribute reads a snapshot and inserts each key, with its version, into the store that to returns for it, or skips
+// the key if to returns nil. It can thus split one store into several or merge several into one. shift, in
+// milliseconds, is added to all expiry times. The caller must call StartAtRevision on each store afterwards.
 //
-// A store without keys takes over the snapshot's seed, which keeps its collections in the order in
-// which they come. The answers that the snapshot remembers are left out: nobody can tell to which
-// keys they belong.
+// An empty store adopts the snapshot's seed, so that the elements of collections can be appended in the order they are
+// read. Idempotency records are skipped, because they cannot be attributed to keys.
 //
-// It returns what else there is. After an error the stores have a part of the keys. It needs their locks
-// for writing.
+// Distribute returns the snapshot's other content. After an error the stores hold some of the keys. The caller must
+// hold the write locks of all the stores.
 func Distribute(src io.Reader, to func(key []byte) *Store, shift int64) (*Beside, error) {
 	return DistributeAs(src, func(key []byte) (*Store, []byte) { return to(key), key }, shift)
 }
 
-// DistributeAs is Distribute where keys can get other names: to returns them, and each is good until the next call.
+// DistributeAs is like Distribute, but to also returns the key's new name, which must stay valid until the next call.
 func DistributeAs(src io.Reader, to func(key []byte) (*Store, []byte), shift int64) (*Beside, error) {
 	in, err := openSnapshot(src)
 	if err == nil {
@@ -40,19 +38,19 @@ func DistributeAs(src io.Reader, to func(key []byte) (*Store, []byte), shift int
 	return beside, nil
 }
 
-// Beside is what a snapshot has beside the keys.
+// Extras is the content of a snapshot other than its keys.
 type Beside struct {
 	users users
 	annex annex
 }
 
-// Users returns the document of users and its revision; 0 if there is none.
+// Users returns the encoded user list and its revision, which is 0 if there is none.
 func (b *Beside) Users() (revision uint64, document []byte) {
 	return b.users.revision, b.users.document
 }
 
-// Share puts the scripts, libraries and settings into a store that has none: all partitions have the same. It
-// needs the lock for writing.
+// CopySharedTo copies the scripts, libraries and settings, which are the same in all partitions, into a store. It skips
+// each namespace that is not empty in the store. The caller must hold the write lock.
 func (b *Beside) Share(s *Store) {
 	for _, shelf := range []Shelf{Scripts, Libraries, Settings} {
 		if s.Documents(shelf) > 0 {
@@ -81,7 +79,7 @@ func (in *openedSnapshot) distribute(to func(key []byte) (*Store, []byte), shift
 	})
 }
 
-// skipTrees reads what follows an item.
+// skipTrees skips the tree elements that follow an item.
 func (in *openedSnapshot) skipTrees(it *storedItem) error {
 	if !it.hasTrees() {
 		return nil
@@ -95,12 +93,12 @@ func (in *openedSnapshot) skipTrees(it *storedItem) error {
 	return nil
 }
 
-// BeginAt makes a store that was put together go on from a revision, which must be above all
-// versions in it. Nobody can follow its changes from before. It needs the lock for writing.
+// StartAtRevision sets the revision of a store filled by Distribute. The revision must be above all versions in the
+// store. Earlier changes are not available to watchers. The caller must hold the write lock.
 func (s *Store) BeginAt(revision uint64) {
 	s.revision = revision
 	for i := range s.gone {
-		s.gone[i] = revision // any key that is not there may have been, and gone
+		s.gone[i] = revision // any absent key may have been set and deleted
 	}
 	s.ended, s.born = 0, revision
 	if s.history != nil {
@@ -108,7 +106,7 @@ func (s *Store) BeginAt(revision uint64) {
 	}
 }
 
-// shifted adds to the time at which something expires; 0 is never, and stays so.
+// shifted adds an offset to an expiry time. The time 0, meaning never, is unchanged.
 func shifted(at, by int64) int64 {
 	switch {
 	case at == 0:
@@ -119,7 +117,7 @@ func shifted(at, by int64) int64 {
 	return max(1, at+by)
 }
 
-// shiftHash adds to the times at which something expires in the record of a hash; see Collection.
+// shiftHash shifts the expiry times in the record of a hash; see Collection.
 func shiftHash(record []byte, by int64) {
 	if record[0]&dueFlag != 0 {
 		due := record[1:]
@@ -128,8 +126,7 @@ func shiftHash(record []byte, by int64) {
 	shiftFields(Hash, 0, Item{Value: record}.Collection().Packed, by)
 }
 
-// shiftFields adds to the times at which fields of a hash expire, in elements of its tree n; see
-// order.go.
+// shiftFields shifts the field expiry times in elements of tree n of a hash; see order.go.
 func shiftFields(kind Kind, n int, b tree.Elements, by int64) {
 	if kind != Hash || by == 0 {
 		return

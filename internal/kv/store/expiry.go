@@ -2,22 +2,21 @@ package store
 
 import "math/bits"
 
-// Keys that expire are found without a structure of their own: each segment knows
-// a lower bound of the expiry times in it, and an entry knows whether its record
-// has one. A segment is looked into when its bound has passed, and then gets an
-// exact bound. A store without expiring keys is never looked at.
+// expiry finds expired keys without a separate index. Each segment has a lower bound on its expiry times, and each
+// entry has a bit that says whether its record has one. A segment is scanned once its bound has passed, which makes the
+// bound exact. A store without expiring keys is never scanned.
 type expiry struct {
-	// soonest is a lower bound of all expiry times.
+	// earliest is a lower bound on all expiry times.
 	soonest int64
-	// position is the number of the segment where the sweep goes on; sweep is
-	// the lower bound for what it has passed.
+	// position is the next segment of the current sweep. sweptEarliest is the lower bound for the segments already
+	// swept.
 	position int
 	sweep    int64
 
 	times // of all keys
 }
 
-// times is how many expiry times there are, and their sum.
+// expirySum is the count and 128-bit sum of a set of expiry times.
 type times struct {
 	count     int
 	high, low uint64
@@ -50,20 +49,18 @@ func (x *times) mean() int64 {
 	if x.count == 0 {
 		return 0
 	}
-	q, _ := bits.Div64(x.high, x.low, uint64(x.count)) // the mean of numbers below 2^63 is one, too
+	q, _ := bits.Div64(x.high, x.low, uint64(x.count)) // the mean of values below 2^63 is also below 2^63
 	return int64(q)
 }
 
-// EndedKeys returns how many keys have expired and were deleted since a revision of the store,
-// which it returns as well: that at which this copy was made or restored. It needs the lock
-// for reading.
+// ExpiredKeys returns the number of keys deleted by expiry since this store was created or restored, and the store's
+// revision at that time. The caller must hold the read lock.
 func (s *Store) EndedKeys() (keys, since uint64) { return s.ended, s.born }
 
 func newExpiry() expiry { return expiry{soonest: noExpiry, sweep: noExpiry} }
 
 const (
-	// One call looks at no more than this many segments' bounds, and into no
-	// more than this many segments.
+	// One call to Expired checks the bounds of at most sweepBounds segments and scans at most sweepSegments.
 	sweepBounds   = 8192
 	sweepSegments = 64
 )
@@ -77,16 +74,14 @@ func (s *Store) noteExpiry(g *segment, at int64) {
 	s.expiry.sweep = min(s.expiry.sweep, at)
 }
 
-// noteMove is called with a segment after an insertion or removal in it. If that
-// made it split or merge, keys may have come to a number that the sweep has
-// already passed.
+// adjustSweepAfterMove is called after an insertion into or removal from a segment. If the segment split or merged,
+// keys may have moved to a segment that the sweep has already passed.
 func (s *Store) noteMove(g *segment) { s.expiry.sweep = min(s.expiry.sweep, g.soonest) }
 
-// Expired calls fn for up to limit keys that have expired at now (milliseconds
-// since the Unix epoch), or of which elements have, and tells whether there may be more. The next call goes
-// on where this one stopped, so keys that are not deleted meanwhile come again in
-// the next round. What one call does is bounded; when nothing has expired it does
-// next to nothing. It needs the lock for writing. fn must not change the store.
+// Expired calls fn for up to limit keys that have expired, or have expired elements, at now (Unix milliseconds), and
+// reports whether there may be more. The next call resumes where this one stopped, so keys that are not deleted are
+// returned again in the next sweep. The work per call is bounded, and negligible if nothing has expired. fn must not
+// modify the store. The caller must hold the write lock.
 func (s *Store) Expired(now int64, limit int, fn func(key []byte)) (more bool) {
 	if s.expiry.soonest >= now {
 		return false
@@ -110,8 +105,8 @@ func (s *Store) Expired(now int64, limit int, fn func(key []byte)) (more bool) {
 	return s.expiry.soonest < now
 }
 
-// IsSweeping tells whether the next call of Expired continues a round. If not it starts one, and may find keys that the
-// last call found. It needs the lock for reading.
+// IsSweeping reports whether the next call to Expired continues a sweep. Otherwise that call starts a new sweep and may
+// repeat keys from the last call. The caller must hold the read lock.
 func (s *Store) IsSweeping() bool { return s.expiry.position > 0 }
 
 // expiredIn calls fn for the expired keys of a segment and makes its bound exact.

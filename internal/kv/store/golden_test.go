@@ -12,7 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs/golden"
 )
 
-// goldenItems are the keys of the golden snapshots, which have one more, "deleted".
+// goldenItems are the keys in the golden snapshots. One more key, "deleted", was set and then deleted.
 var goldenItems = map[string]Item{
 	"":                  {Value: []byte("of the empty key"), Version: 1},
 	"plain":             {Value: []byte("value"), Version: 2},

@@ -2,13 +2,12 @@ package store
 
 import "github.com/ringkv/ringkv/internal/kv/wyhash"
 
-// goneBuckets is how many buckets deleted keys are remembered in.
+// tombstoneBuckets is the number of hash buckets in a tombstoneSummary.
 const goneBuckets = 512
 
-// gone remembers of the keys that were deleted how young they were: by hash, the
-// highest version that a deleted record had. With it a reader can tell whether a
-// key that is absent was there in the meantime. It is part of the state: replicas
-// decide transactions by it, so it is the same on all of them and in snapshots.
+// tombstoneSummary holds, for each hash bucket, the highest version of any deleted key. It lets a reader determine
+// whether an absent key may have existed since some revision. It is part of the replicated state and of snapshots,
+// because replicas use it to decide whether a transaction commits.
 type gone [goneBuckets]uint64
 
 func (g *gone) note(hash, version uint64) {
@@ -16,8 +15,8 @@ func (g *gone) note(hash, version uint64) {
 	*b = max(*b, version)
 }
 
-// noteAllGone is note for all keys of a store that is about to be cleared. With more
-// keys than buckets it takes them all for as young as the youngest can be.
+// tombstoneAllKeys adds all keys to the summary before the store is cleared. If there are more keys than buckets, it
+// conservatively sets every bucket to the current revision.
 func (s *Store) noteAllGone() {
 	if s.Len() > goneBuckets {
 		for i := range s.gone {
@@ -34,9 +33,9 @@ func (s *Store) noteAllGone() {
 	}
 }
 
-// SetSince tells whether a key was set after a revision, be it there now or not.
-// It may be wrong for a key that is absent, if another one of the same hash bucket
-// was set after the revision and deleted. It needs the lock for reading.
+// SetSince reports whether a key was set after a revision, whether or not it still exists. For an absent key it can
+// return a false positive, if another key in the same hash bucket was set after the revision and then deleted. The
+// caller must hold the read lock.
 func (s *Store) SetSince(key []byte, revision uint64) bool {
 	hash := wyhash.Sum64(key, s.seed)
 	if _, _, r := s.find(key, hash); r != nil {

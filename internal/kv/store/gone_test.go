@@ -41,8 +41,7 @@ func TestAKeyThatCameAndWentIsRemembered(t *testing.T) {
 	})
 }
 
-// What is deleted was set long ago, as a rule. It must not make transactions fail
-// that watch other keys.
+// Most deleted keys were set long ago. Deleting them must not abort transactions that watch other keys.
 func TestDeletingOldKeysTouchesNoOthers(t *testing.T) {
 	s := New(1)
 	for i := range 1000 {

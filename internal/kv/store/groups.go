@@ -6,31 +6,32 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Records of neighbouring slots go into the same chunks, so that a split hands over whole chunks: nothing is copied, and
-// nobody has to look at a key to know whose it is.
+// Records of adjacent hash slots are stored in the same chunks, so that a split can hand over whole chunks without
+// copying them or examining their keys.
 const (
-	// The slots of a store are in up to 1<<maxGroupBits groups: enough for six splits.
+	// A store's slots are divided into up to 1<<maxGroupBits groups, which is enough for six splits.
 	maxGroupBits = 6
-	// anySlot is the group of records that have to be looked at anyway: those that lead to trees.
+	// anySlot is the group of the records that a split must examine anyway: those that reference trees.
 	anySlot = 1 << maxGroupBits
-	// heavyBytes weigh as much as one more record.
+	// bytesPerRecordWeight is how many bytes count as one extra record when sizing the groups.
 	heavyBytes = 1024
 )
 
-// groupRecords is from how many records on a group is worth an open chunk. Tests of small stores lower it.
+// groupRecords is the number of records that justifies an open chunk for a group. Tests with small stores lower it.
 var groupRecords = 2048
 
-// groups says which chunk takes the next record of a slot.
+// slotGroups maps each hash slot to the open chunk that takes its next record.
 type groups struct {
-	open [anySlot + 1]uint32 // by group; 0: none
-	bits int                 // of the number of a group
-	// Stores are not told their slots before they are filled. All so far differ from first in the lowest width bits only.
+	open [anySlot + 1]uint32 // open chunk by group, or 0
+	bits int                 // width of a group number
+	// A store is filled before it is told its slot range, so the range is inferred: all slots seen so far differ from
+	// first only in the lowest width bits.
 	first uint16
 	width int
 	begun bool
 }
 
-// groupsOf returns a single group of some slots, without a chunk.
+// groupsOf returns a single group for a slot range, with no open chunk.
 func groupsOf(slots ring.Range) groups {
 	return groups{first: uint16(slots.First), width: bits.Len(uint(slots.First ^ max(slots.End-1, 0))), begun: true}
 }
@@ -50,11 +51,11 @@ func (g *groups) of(slot uint16) int {
 
 func (g *groups) count() int { return 1 << min(g.bits, g.width) }
 
-// close has all further records go into new chunks.
+// close closes all open chunks, so that later records go into new ones.
 func (g *groups) close() { clear(g.open[:]) }
 
-// fit makes as many groups as suit so many records, and tells whether that has closed chunks. Their number is slow to
-// fall, so that it does not go to and fro.
+// resize adapts the number of groups to the amount of data, and reports whether that closed the open chunks. The number
+// decreases with hysteresis, to avoid oscillating.
 func (g *groups) fit(records int, bytes int64) bool {
 	worth := (records + int(bytes/heavyBytes)) / groupRecords
 	suit := min(bits.Len(uint(worth/2)), maxGroupBits)
@@ -66,20 +67,21 @@ func (g *groups) fit(records int, bytes int64) bool {
 	return true
 }
 
-// isWithin tells whether all records of a chunk are of some slots, and isOutside whether none is.
+// isWithin reports whether all records of a chunk are in a slot range, and isOutside whether none is.
 func (c *chunk) isWithin(slots ring.Range) bool { return slots.Has(c.lowest) && slots.Has(c.highest) }
 
 func (c *chunk) isOutside(slots ring.Range) bool {
 	return int(c.highest) < slots.First || int(c.lowest) >= slots.End
 }
 
-// tally is what the live records of a chunk add to the counts of a store: it goes with them when they go all at once.
+// tally is the contribution of a chunk's live records to the store's counters. It is subtracted when a split hands over
+// the whole chunk.
 type tally struct {
-	times       times // but for keys of whole databases, which have their own
+	times       times // excludes keys of single-partition databases, which are counted separately
 	collections [kinds]int32
 }
 
-// isTallied tells whether a record counts in a tally.
+// isTallied reports whether a record contributes to a tally.
 func (r record) isTallied() bool { return r.expires() || r.kind() != String }
 
 func (t *tally) add(r record) {

@@ -5,21 +5,21 @@ import (
 	"slices"
 )
 
-// history keeps the newest changes of a store, for readers that follow it. It is bounded
-// by bytes and lives in memory only: what the log has since the last snapshot comes back
-// with a restart. Changes are in chunks, and the oldest chunk goes as a whole:
+// history keeps a store's most recent changes for watchers. It is bounded in bytes and not persisted; after a restart,
+// replaying the log rebuilds the changes since the last snapshot. Changes are stored in chunks, and the oldest chunk is
+// dropped as a whole:
 //
 //	+------+--------+----------+----------+-----+-------+
 //	| kind | keyLen | valueLen | expireAt | key | value |   per change; lengths and
 //	+------+--------+----------+----------+-----+-------+   expireAt are unsigned varints
 //
-// Revisions have no gaps, so that of a change follows from its chunk's first.
+// Revisions are consecutive, so a change's revision follows from that of its chunk's first change.
 type history struct {
-	limit  int // bytes
-	bytes  int // of all chunks
+	limit  int // in bytes
+	bytes  int // capacity of all chunks
 	chunks []historyChunk
 	spare  []byte
-	begins bool // the next change is the first of those that belong together
+	begins bool // the next change is the first of a batch
 }
 
 type historyChunk struct {
@@ -29,37 +29,36 @@ type historyChunk struct {
 
 const historyChunkBytes = 16 << 10
 
-// ChangeKind says what a change did.
+// ChangeKind is the kind of a change.
 type ChangeKind uint8
 
 // The kinds of changes.
 const (
-	ChangeSet    ChangeKind = iota + 1 // a key got a value
+	ChangeSet    ChangeKind = iota + 1 // a key was set
 	ChangeDelete                       // a key was deleted
-	ChangeExpire                       // a key was deleted because its time was over
+	ChangeExpire                       // a key was deleted because it expired
 	ChangeClear                        // all keys were deleted
-	ChangeSplit                        // a part of the keys went to a new store, where their changes go on
+	ChangeSplit                        // some keys moved to a new store, which records their further changes
 )
 
-// Change is one change of a store.
+// Change is one modification of a store.
 type Change struct {
 	Kind ChangeKind
-	// Type is that of the value. Of collections no value is kept.
+	// Type is the type of the value. Values of collections are not kept.
 	Type     Kind
 	Revision uint64
-	// Key and Value lie in the store's memory: read only, and only while the lock is
-	// held.
+	// Key and Value alias the store's memory. They are read-only and valid only while the lock is held.
 	Key, Value []byte
 	ExpireAt   int64
-	// Omitted: the value was too long to be kept.
+	// Omitted is true if the value was not kept, because it is too long or is a collection.
 	Omitted bool
-	// Into is the partition that a split has made. Its first change has the next revision.
+	// Into is the child partition of a split. Its first change has the next revision.
 	Into uint32
-	// First of the changes that were made together; see BeginChanges.
+	// First is true for the first change of a batch; see BeginChanges.
 	First bool
 }
 
-// The first byte of a change has its kind, the type of the value, and this.
+// The first byte of an encoded change holds its kind, the value type and two flags.
 const (
 	valueOmitted = 0x80
 	typeShift    = 4
@@ -67,8 +66,8 @@ const (
 	changeMask   = changeFirst - 1
 )
 
-// KeepHistory makes the store keep up to so many bytes of changes; 0: none. What it has
-// kept goes. It needs the lock for writing.
+// KeepHistory discards the current history and keeps up to the given number of bytes of changes from now on; 0 disables
+// the history. The caller must hold the write lock.
 func (s *Store) KeepHistory(bytes int) {
 	s.history = nil
 	if bytes > 0 {
@@ -76,16 +75,15 @@ func (s *Store) KeepHistory(bytes int) {
 	}
 }
 
-// BeginChanges says that what changes from now on does not belong to what changed before. It needs the
-// lock for writing.
+// BeginChanges starts a new batch of related changes. The caller must hold the write lock.
 func (s *Store) BeginChanges() {
 	if s.history != nil {
 		s.history.begins = true
 	}
 }
 
-// Oldest returns the revision of the oldest change that is kept: the next one, if there
-// is none. It needs the lock for reading.
+// OldestChange returns the revision of the oldest change in the history, or the next revision if the history is empty.
+// The caller must hold the read lock.
 func (s *Store) Oldest() uint64 {
 	if s.history == nil || len(s.history.chunks) == 0 {
 		return s.revision + 1
@@ -93,9 +91,8 @@ func (s *Store) Oldest() uint64 {
 	return s.history.chunks[0].first
 }
 
-// Changes calls fn for the changes after a revision, in their order, until it returns
-// false. It returns false if the first of them is not kept any more. It needs the lock
-// for reading. fn must not change the store.
+// Changes calls fn for each change after a revision, in order, until fn returns false. It returns false if the first of
+// those changes is no longer in the history. fn must not modify the store. The caller must hold the read lock.
 func (s *Store) Changes(after uint64, fn func(Change) bool) bool {
 	if after+1 < s.Oldest() {
 		return false
@@ -140,7 +137,7 @@ func nextChange(b []byte) (c Change, rest []byte) {
 	return c, b
 }
 
-// note keeps a change, which gets the given revision.
+// add appends the change with the given revision.
 func (h *history) note(kind ChangeKind, of Kind, revision uint64, key, value []byte, expireAt int64) {
 	flags := byte(kind) | byte(of)<<typeShift
 	if h.begins {
@@ -185,7 +182,7 @@ func (h *history) grow(first uint64, size int) {
 	h.bytes += cap(buf)
 }
 
-// forgetAfter forgets the changes after a revision.
+// truncateAfter discards the changes after a revision.
 func (h *history) forgetAfter(revision uint64) {
 	n := len(h.chunks) - 1
 	for ; n >= 0 && h.chunks[n].first > revision; n-- {
@@ -203,7 +200,7 @@ func (h *history) forgetAfter(revision uint64) {
 	c.buf = c.buf[:len(c.buf)-len(rest)]
 }
 
-// held returns the bytes that the history takes.
+// memory returns the memory used by the history, in bytes.
 func (h *history) held() int64 {
 	if h == nil {
 		return 0
@@ -211,7 +208,7 @@ func (h *history) held() int64 {
 	return int64(h.bytes + cap(h.spare))
 }
 
-// noteChange is called before every change, when the revision has been raised.
+// recordChange is called before every change, after the revision has been incremented.
 func (s *Store) noteChange(kind ChangeKind, of Kind, key, value []byte, expireAt int64) {
 	if s.history != nil {
 		s.history.note(kind, of, s.revision, key, value, expireAt)

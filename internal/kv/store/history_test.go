@@ -9,8 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestAFollowerOfChangesEndsUpWithTheSameState: from any revision whose successors are
-// kept, and with what is not kept it is told so. Nothing is skipped or comes twice.
+// TestReplayingChangesReproducesState checks that a watcher receives every change exactly once from any revision still
+// in the history, and is told if the history no longer reaches back far enough.
 func TestAFollowerOfChangesEndsUpWithTheSameState(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		limit := rapid.SampledFrom([]int{1, historyChunkBytes, 5 * historyChunkBytes}).Draw(t, "limit")
@@ -54,7 +54,7 @@ func TestAFollowerOfChangesEndsUpWithTheSameState(t *testing.T) {
 				return true
 			})
 			require.Equal(t, position+1 >= oldest, kept)
-			if !kept { // begin anew
+			if !kept { // resynchronize from a full scan
 				clear(follower)
 				position = s.Revision()
 				s.Scan(0, 1<<20, func(key []byte, it Item) bool {

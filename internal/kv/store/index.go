@@ -1,28 +1,27 @@
 package store
 
-// maxDepth bounds the directory at half a million segments, and leaves 8 bits of
-// the tag to tell the keys of the deepest segment apart. Beyond it (more than
-// about 80 million keys in one partition) segments grow instead of splitting.
+// maxDepth limits the directory to half a million segments, which leaves 8 bits of the tag to distinguish keys in the
+// deepest segments. Beyond it (about 80 million keys in one partition), segments grow instead of splitting.
 const maxDepth = tagBits - 8
 
-// index finds the entry of a key. See the package comment for its structure.
+// index maps keys to entries. See the package comment for its structure.
 type index struct {
 	directory []uint32 // segment number by the top depth bits of the hash
 	depth     uint8
 	segments  []segment // by number
 	vacant    []uint32  // numbers of segments that were merged away
 	count     int
-	slots     int               // of all segments
-	widest    int               // slots that no segment has ever exceeded
-	byDepth   [maxDepth + 1]int // number of segments
-	// epoch is raised by every snapshot; shared is the number of snapshots that
-	// are in use. A segment older than the epoch is copied before it is changed
-	// while there are any.
+	slots     int               // total slots of all segments
+	widest    int               // upper bound on the slots of any segment
+	byDepth   [maxDepth + 1]int // number of segments at each depth
+	// epoch is incremented by every snapshot, and snapshots is the number of open snapshots. While there are any, a
+	// segment from an earlier epoch is copied before it is modified.
 	epoch  uint32
 	shared int
-	// copied is the bytes of replaced segments that only snapshots still use.
+	// copied is the size of replaced segments that only snapshots still reference.
 	copied int64
-	// lent is an epoch: what is older than it may be in another store, too, for good; see Store.Split.
+	// splitEpoch is the epoch of the last split. Anything older may be permanently shared with another store; see
+	// Store.Split.
 	lent uint32
 }
 
@@ -34,23 +33,23 @@ func newIndex() index {
 	return x
 }
 
-// bytes is the memory that the index takes.
+// bytes returns the memory used by the index.
 func (x *index) bytes() int64 {
 	const segmentBytes = 56
 	return int64(x.slots)*8 + int64(cap(x.segments))*segmentBytes + int64(cap(x.directory)+cap(x.vacant))*4
 }
 
-// isShared tells whether something of an epoch must be copied before it is changed.
+// isShared reports whether memory from an epoch must be copied before it is modified.
 func (x *index) isShared(epoch uint32) bool { return epoch < x.lent || x.isFrozen(epoch) }
 
-// isFrozen tells whether something of an epoch may be in a snapshot that is in use.
+// isFrozen reports whether memory from an epoch may be referenced by an open snapshot.
 func (x *index) isFrozen(epoch uint32) bool { return x.shared > 0 && epoch < x.epoch }
 
 func (x *index) segmentOf(tag uint32) uint32 {
 	return x.directory[tag>>(tagBits-x.depth)]
 }
 
-// writable returns a segment for a change of its slots.
+// writable returns segment n, first copying its slots if they are shared.
 func (x *index) writable(n uint32) *segment {
 	g := &x.segments[n]
 	if x.isShared(g.epoch) {
@@ -61,7 +60,7 @@ func (x *index) writable(n uint32) *segment {
 	return g
 }
 
-// noteReplaced accounts for the slots of a segment that is about to get new ones.
+// accountReplaced accounts for the slots of a segment that are about to be replaced.
 func (x *index) noteReplaced(g *segment) {
 	if x.isFrozen(g.epoch) {
 		x.copied += int64(len(g.slots)) * 8
@@ -83,7 +82,7 @@ func (x *index) insert(e entry) *segment {
 	return g
 }
 
-// remove takes the entry in slot i of segment n out.
+// remove deletes the entry in slot i of segment n.
 func (x *index) remove(n uint32, i int) {
 	g := x.writable(n)
 	tag := g.slots[i].tag()
@@ -97,7 +96,7 @@ func (x *index) remove(n uint32, i int) {
 	}
 }
 
-// refill gives a segment other entries for some of its keys, and no others.
+// refill rebuilds a segment from the given entries, which must be for a subset of its keys.
 func (x *index) refill(n uint32, entries []entry) {
 	g := &x.segments[n]
 	fresh := newSegment(min(slotsFor(len(entries)), len(g.slots)), g.depth, x.epoch)
@@ -110,7 +109,7 @@ func (x *index) refill(n uint32, entries []entry) {
 	*g = fresh
 }
 
-// pack numbers the segments anew if many numbers are vacant, and tells whether it did.
+// pack renumbers the segments if many numbers are vacant, and reports whether it did.
 func (x *index) pack() bool {
 	if len(x.vacant) <= len(x.segments)/4 {
 		return false
@@ -135,8 +134,8 @@ func (x *index) resize(n uint32, slots int) {
 	*g = g.resized(slots, x.epoch)
 }
 
-// split divides segment n, to which the tag belongs, unless the directory would
-// grow out of proportion, which takes keys that were made to have similar hashes.
+// split splits segment n, which contains tag. It returns false if the directory would grow out of proportion, which
+// happens only with keys crafted to have similar hashes.
 func (x *index) split(n, tag uint32) bool {
 	depth := x.segments[n].depth
 	if depth == x.depth {
@@ -174,7 +173,7 @@ func (x *index) take(g segment) uint32 {
 	return uint32(len(x.segments) - 1)
 }
 
-// double gives every directory entry a twin.
+// double doubles the directory by duplicating every entry.
 func (x *index) double() {
 	wide := make([]uint32, 2*len(x.directory))
 	for i, n := range x.directory {
@@ -184,8 +183,7 @@ func (x *index) double() {
 	x.depth++
 }
 
-// merge joins segment n, to which the tag belongs, with its other half, if both
-// are sparse.
+// merge merges segment n, which contains tag, with its buddy if both are sparse.
 func (x *index) merge(n, tag uint32) bool {
 	g := &x.segments[n]
 	depth := g.depth

@@ -14,7 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// model is what a store should be: a map.
+// model is the reference model of a store: a map.
 type model struct {
 	items    map[string]modelItem
 	revision uint64
@@ -55,7 +55,7 @@ func requireEqual(t require.TestingT, m *model, s *Store) {
 	require.Equal(t, sum.Div(sum, big.NewInt(int64(max(expiring, 1)))).Int64(), mean)
 }
 
-// requireSound checks what must hold inside the store.
+// requireInvariants checks the store's internal invariants.
 func requireSound(t require.TestingT, s *Store) {
 	x := &s.index
 	require.Len(t, x.directory, 1<<x.depth)
@@ -69,7 +69,7 @@ func requireSound(t require.TestingT, s *Store) {
 		seen[n] = true
 		span := 1 << (x.depth - g.depth)
 		require.Zero(t, i%span)
-		bad := 0 // counted, since a call of require for each entry is slow
+		bad := 0 // count violations, because calling require for each entry is slow
 		for _, m := range x.directory[i : i+span] {
 			if m != n {
 				bad++
@@ -92,7 +92,7 @@ func requireSound(t require.TestingT, s *Store) {
 				bad++
 			}
 			if s.apart.has(r.key()) {
-				continue // nobody looks after its time
+				continue // expiry bounds do not cover foreign keys
 			}
 			if x.segmentOf(e.tag()) != n || r.expires() != e.expires() {
 				bad++

@@ -6,24 +6,23 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tree"
 )
 
-// nodes keeps the nodes of large collections, each in a piece of memory of its own, by
-// number. They are in pages, so that a snapshot copies the head of a slice for every 128 of
-// them. Number 0 is never used.
+// nodeTable holds the tree nodes of large collections by ID, each in its own allocation. The table is paged, so that a
+// snapshot copies only one slice header per 128 nodes. ID 0 is never used.
 type nodes struct {
-	// bodies by page. A page is a slice and no pointer to an array: to make sure that such a pointer is
-	// not nil Go reads where it leads to, and that is in no cache.
+	// bodies holds the node contents, by page. A page is a slice rather than a pointer to an array, because Go's nil
+	// check on such a pointer reads from the array and would cause a cache miss.
 	bodies  [][][]byte
 	pages   []*nodePage
-	numbers [2]numbers // of leaves and of inner nodes
-	used    int64      // bytes in the nodes
-	held    int64      // bytes that they take
+	numbers [2]numbers // by class
+	used    int64      // total length of the nodes
+	held    int64      // total capacity of the nodes
 }
 
-// numbers are those that new nodes get. Inner nodes are few, and each search needs some of them: they have pages of
-// their own, which stay in the processor's cache.
+// idAllocator allocates the IDs of one class of nodes. Inner nodes are few and are visited by every search, so they
+// have their own pages, which stay in the CPU cache.
 type numbers struct {
-	vacant []uint32 // were given up
-	next   uint32   // the next one of a page, if it is not the first
+	vacant []uint32 // freed IDs
+	next   uint32   // next unused ID of the current page; a new page is needed at a page boundary
 }
 
 const (
@@ -33,19 +32,19 @@ const (
 
 const pageNodes = 128
 
-// nodePage has the epochs of a page and of its nodes, which are as that of a segment.
+// nodePage holds the copy-on-write epochs of a page and its nodes, like segment.epoch.
 type nodePage struct {
-	holds  int // leaves or inners
+	holds  int // leafClass or innerClass
 	epoch  uint32
 	epochs [pageNodes]uint32
 }
 
-// treeNodes is a store as the keeper of its trees' nodes.
+// treeNodes adapts a Store to the tree.Nodes interface.
 type treeNodes Store
 
 func (s *treeNodes) Node(id uint32) []byte { return s.nodes.bodies[id/pageNodes][id%pageNodes] }
 
-// page returns the page of a node for a change.
+// writablePage returns the page of a node, first copying it if it is shared.
 func (s *treeNodes) page(id uint32) [][]byte {
 	bodies := &s.nodes.bodies[id/pageNodes]
 	if p := s.nodes.pages[id/pageNodes]; s.index.isShared(p.epoch) {
@@ -71,7 +70,7 @@ func (s *treeNodes) Edit(id uint32) []byte {
 	return body
 }
 
-// leave takes note that the store does not need memory of an epoch any more, which a snapshot may.
+// accountPinned counts memory that the store has released as pinned if a snapshot may still reference it.
 func (s *treeNodes) leave(epoch uint32, bytes int) {
 	if s.index.isFrozen(epoch) {
 		s.pinned += int64(bytes)
@@ -80,7 +79,7 @@ func (s *treeNodes) leave(epoch uint32, bytes int) {
 
 func (s *treeNodes) Put(id uint32, body []byte) {
 	if old := s.Node(id); len(old) > 0 && len(body) > 0 && &old[0] == &body[0] {
-		// It was changed in place, and Edit has seen to the snapshots: the epochs, which are far away, need no look.
+		// The node was modified in place, and Edit has handled copy-on-write. Skip the epochs to avoid a cache miss.
 		if len(old) != len(body) {
 			s.nodes.bodies[id/pageNodes][id%pageNodes] = body
 			s.nodes.used += int64(len(body) - len(old))
@@ -107,7 +106,7 @@ func (s *treeNodes) New(body []byte, isInner bool) uint32 {
 	return id
 }
 
-// number returns one for a new node.
+// allocID returns the ID for a new node.
 func (x *nodes) number(holds int, epoch uint32) uint32 {
 	n := &x.numbers[holds]
 	if k := len(n.vacant); k > 0 {
@@ -133,7 +132,7 @@ func (s *treeNodes) Free(id uint32) {
 	s.nodes.vacate(id)
 }
 
-// vacate lets new nodes have some numbers.
+// freeIDs makes node IDs available for reuse.
 func (x *nodes) vacate(ids ...uint32) {
 	for _, id := range ids {
 		n := &x.numbers[x.pages[id/pageNodes].holds]
@@ -141,13 +140,13 @@ func (x *nodes) vacate(ids ...uint32) {
 	}
 }
 
-// bytes is the memory that nodes and pages take.
+// bytes returns the memory used by the nodes and pages.
 func (x *nodes) bytes() int64 {
 	const pageBytes = 4 << 10
 	return x.held + int64(len(x.pages))*pageBytes + int64(cap(x.numbers[leaves].vacant)+cap(x.numbers[inners].vacant))*4
 }
 
-// frozenNodes are the nodes as a snapshot sees them. They are not changed.
+// frozenNodes is a snapshot's read-only view of the nodes.
 type frozenNodes [][][]byte
 
 func (f frozenNodes) Node(id uint32) []byte { return f[id/pageNodes][id%pageNodes] }
@@ -158,21 +157,20 @@ func (frozenNodes) Free(uint32)             { panic("store: a snapshot is read-o
 
 func (x *nodes) freeze() frozenNodes { return slices.Clone(x.bodies) }
 
-// doomed is a subtree that nothing leads to any more. Large ones are given up in pieces, so
-// that nobody waits for it.
+// garbageTree is an unreferenced subtree. Large ones are freed incrementally, so that no single operation stalls.
 type doomed struct {
 	node   uint32
 	height uint8
 }
 
-// reclaimStep is how many nodes a write gives up.
+// reclaimStep is the number of garbage nodes that each write frees.
 const reclaimStep = 16
 
-// HasDoomed tells whether there is something for Reclaim. It needs the lock for reading.
+// HasGarbageTrees reports whether Reclaim has work to do. The caller must hold the read lock.
 func (s *Store) HasDoomed() bool { return len(s.doomed) > 0 }
 
-// Reclaim gives up to so many nodes of deleted collections back, and tells whether there are
-// more. It needs the lock for writing.
+// Reclaim frees up to limit nodes of deleted collections and reports whether more remain. The caller must hold the
+// write lock.
 func (s *Store) Reclaim(limit int) (more bool) {
 	keeper := (*treeNodes)(s)
 	for ; limit > 0 && len(s.doomed) > 0; limit-- {

@@ -9,7 +9,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tree"
 )
 
-// TestInnerNodesLieTogether: what each search needs has pages of its own, also after nodes were given up.
+// TestInnerNodesHaveSeparatePages checks that inner nodes never share a page with leaves, even after nodes have been
+// freed.
 func TestInnerNodesLieTogether(t *testing.T) {
 	s := New(1)
 	large := s.Tree(Set, 0, tree.Root{})

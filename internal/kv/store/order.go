@@ -6,24 +6,23 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tree"
 )
 
-// The elements of collections, in their record and in trees:
+// Elements of collections have the same encoding in records and in trees:
 //
 //	list        the element
 //	set         the member
-//	hash        an unsigned varint: twice the length of the field, and 1 if it expires;
-//	            the field; when it expires, 8 bytes; the value
-//	sorted set  the score, 8 bytes that sort as it does; the member
-//	stream      bytes that sort as they are, see package keyspace; the first, which says how many
-//	            entries there are, stays in the record
+//	hash        an unsigned varint: twice the length of the field, plus 1 if it expires;
+//	            the field; the expiry time, if any, in 8 bytes; the value
+//	sorted set  the score, in an order-preserving 8-byte encoding; the member
+//	stream      bytes that sort lexicographically, see package keyspace; the first
+//	            element, which holds the number of entries, stays in the record
 //
-// Trees of hashes and sets are in the order of their fields' hashes, so that a scan is not
-// confused by changes. A sorted set has two: by score, and by the members' hashes. A hash has a
-// second one if fields expire: 8 bytes of the time, big endian, and the field, by time.
+// Trees of hashes and sets are ordered by the hash of the field or member, so that scans are unaffected by concurrent
+// changes. A sorted set has two trees: one by score and one by member hash. A hash with expiring fields has a second
+// tree ordered by expiry time, whose elements are the time (8 bytes, big endian) followed by the field.
 //
-// In a record the elements of a sorted set are in their order, and those of hashes and sets
-// in that in which they came.
+// Within a record, a sorted set's elements are in score order, and those of hashes and sets are in insertion order.
 
-// order returns how tree n of a collection of that kind is sorted.
+// order returns the sort order of tree n of a collection of the given kind.
 func (s *Store) order(kind Kind, n int) tree.Order {
 	switch {
 	case kind == Hash && n == 1:
@@ -40,7 +39,7 @@ func (s *Store) order(kind Kind, n int) tree.Order {
 	return tree.Order{}
 }
 
-// areSound tells whether bytes of unknown origin are elements of tree n of that kind.
+// validElements reports whether untrusted bytes are well-formed elements for tree n of the given kind.
 func areSound(kind Kind, n int, b []byte) bool {
 	if !tree.AreSound(b) {
 		return false

@@ -9,8 +9,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wyhash"
 )
 
-// Pack returns what some keys hold, as a small snapshot: for Distribute or Unpack. Those that are not
-// there are left out, and none may come twice. It needs the lock for reading.
+// Export encodes the values of the given keys as a small snapshot, for Distribute or Import. Absent keys are skipped,
+// and keys must not contain duplicates. The caller must hold the read lock.
 func (s *Store) Pack(keys [][]byte) []byte {
 	p := &Snapshot{nodes: s.nodes.bodies, seed: s.seed, revision: s.revision}
 	var records []record
@@ -20,7 +20,7 @@ func (s *Store) Pack(keys [][]byte) []byte {
 		}
 	}
 	p.count = len(records)
-	var out bytes.Buffer // its writes do not fail
+	var out bytes.Buffer // writes to it cannot fail
 	sum := &summingWriter{w: &out}
 	b := bufio.NewWriter(sum)
 	b.Write(p.head(snapshotFormat, nil))
@@ -28,15 +28,15 @@ func (s *Store) Pack(keys [][]byte) []byte {
 	for _, r := range records {
 		p.writeRecord(b, r, room)
 	}
-	b.Write(make([]byte, 8)) // no answers
+	b.Write(make([]byte, 8)) // no idempotency records
 	b.Write(p.users.encode())
 	b.Write(p.annex.encode())
 	_ = b.Flush()
 	return binary.LittleEndian.AppendUint32(out.Bytes(), sum.crc)
 }
 
-// Unpack makes the keys of a parcel hold what it has for them, each with a new version. It needs the
-// lock for writing. After an error, which only a damaged parcel gives, some of them do.
+// Import sets the keys encoded by Export to their exported values, each with a new version. It fails only on corrupt
+// input, in which case some keys may already have been set. The caller must hold the write lock.
 func (s *Store) Unpack(parcel []byte) error {
 	in, err := openSnapshot(bytes.NewReader(parcel))
 	if err != nil {

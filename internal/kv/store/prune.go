@@ -2,25 +2,25 @@ package store
 
 import "github.com/ringkv/ringkv/internal/kv/ring"
 
-// Work is counted in entries of the index: a look at a record takes as long as entriesPerRecord of them, and to copy
-// bytesPerEntry as long as one.
+// Pruning work is measured in index entries. Reading a record costs as much as entriesPerRecord entries, and copying
+// bytesPerEntry bytes costs as much as one.
 const (
 	entriesPerRecord = 16
 	bytesPerEntry    = 32
 )
 
-// HasPruned tells whether there is nothing for Prune. It needs the lock for reading.
+// IsPruned reports whether Prune has nothing to do. The caller must hold the read lock.
 func (s *Store) HasPruned() bool { return s.apart.keys == 0 }
 
-// Prune takes keys that belong to another store since Split out of the index, for about as long as it takes to look at
-// so many records. It tells whether there are more, and needs the lock for writing.
+// Prune removes from the index the keys that Split assigned to another store. It does about as much work as reading
+// limit records, and reports whether more remains. The caller must hold the write lock.
 func (s *Store) Prune(limit int) (more bool) {
 	if s.HasPruned() {
 		return false
 	}
 	for work := 0; work/entriesPerRecord < limit && !s.HasPruned(); s.apart.next++ {
 		if int(s.apart.next) >= len(s.index.segments) {
-			s.apart.next = 0 // what was written meanwhile has moved some to where it had been
+			s.apart.next = 0 // concurrent writes have moved some keys to segments already pruned
 		}
 		work += s.pruneSegment(s.apart.next)
 	}
@@ -28,7 +28,7 @@ func (s *Store) Prune(limit int) (more bool) {
 	return !s.HasPruned()
 }
 
-// endPruning gives back what only the keys of others have needed, if none is left.
+// endPruning releases the resources that only foreign keys needed, once none is left.
 func (s *Store) endPruning() {
 	if !s.HasPruned() {
 		return
@@ -40,15 +40,15 @@ func (s *Store) endPruning() {
 	s.reclaimed(0)
 }
 
-// reclaimed takes note of bytes that may have been another store's.
+// releaseForeignBytes accounts for freed bytes that may have belonged to another store.
 func (s *Store) reclaimed(bytes int) {
 	if s.apart.bytes = max(0, s.apart.bytes-int64(bytes)); s.HasPruned() && !s.HasDoomed() {
 		s.apart.bytes = 0
 	}
 }
 
-// pruneSegment is Prune for one segment, and for those that it is joined with. It returns its work, in entries. The store's
-// own records leave the chunks that it shares, so that these go altogether.
+// pruneSegment prunes one segment and any that it then merges with. It returns the work done, in entries. It moves the
+// store's own records out of shared chunks, so that those chunks can be freed entirely.
 func (s *Store) pruneSegment(n uint32) (work int) {
 	var room [maxSlots]entry
 	for {
@@ -89,7 +89,7 @@ func (s *Store) pruneSegment(n uint32) (work int) {
 	}
 }
 
-// pruneRecord gives up a record of another store in a chunk that both have.
+// pruneRecord releases a foreign record in a shared chunk.
 func (s *Store) pruneRecord(l location, r record) {
 	if !ring.IsMarked(r.key()) {
 		s.expiry.forget(r.expireAt())

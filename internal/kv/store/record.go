@@ -2,15 +2,15 @@ package store
 
 import "encoding/binary"
 
-// A record holds one key in an arena chunk. It begins at a multiple of 8:
+// A record holds one key and its value in an arena chunk. It starts at a multiple of 8:
 //
 //	 0        4        8                16                24
 //	+--------+--------+----------------+----------------+-----+-------+
 //	|E keyLen| valLen |    version     |  expireAt (E)  | key | value | pad to 8
 //	+--------+--------+----------------+----------------+-----+-------+
 //
-// little endian; E is the top bit of keyLen and says that expireAt is there. The four top bits
-// of version are the kind.
+// Numbers are little endian. E, the top bit of keyLen, is set if expireAt is present. The top four bits of version are
+// the kind.
 const (
 	kindShift   = 60
 	versionMask = 1<<kindShift - 1
@@ -19,12 +19,12 @@ const (
 	expireBytes  = 8
 	expireFlag   = 1 << 31
 
-	// maxKeyBytes and maxValueBytes are what the header can say.
+	// maxKeyBytes and maxValueBytes are the largest lengths that the header can encode.
 	maxKeyBytes   = expireFlag - 1
 	maxValueBytes = 1<<32 - 1
 )
 
-// recordSize returns the bytes that a record takes, padding included.
+// recordSize returns the size of a record, including padding.
 func recordSize(keyLen, valueLen int, expires bool) int {
 	n := recordHeader + keyLen + valueLen
 	if expires {
@@ -33,7 +33,7 @@ func recordSize(keyLen, valueLen int, expires bool) int {
 	return (n + 7) &^ 7
 }
 
-// record is the bytes of one record and what follows it in the chunk.
+// record is an encoded record, followed by the rest of its chunk.
 type record []byte
 
 func (r record) expires() bool { return r[3]&0x80 != 0 }
@@ -70,8 +70,7 @@ func (r record) kind() Kind { return Kind(r[15] >> 4) }
 
 func (r record) item() Item { return r.itemIn(nil) }
 
-// itemIn is item for who has room for a value that is not in the record as it is: else it is
-// allocated.
+// itemIn is like item, but decodes a compressed value into buf if it fits, instead of allocating.
 func (r record) itemIn(room []byte) Item {
 	from := r.keyStart() + r.keyLen()
 	to := from + r.valueLen()
@@ -89,7 +88,7 @@ func (r record) itemIn(room []byte) Item {
 
 func (r record) version() uint64 { return binary.LittleEndian.Uint64(r[8:]) & versionMask }
 
-// put writes a whole record. The value may lie in any record, r included.
+// put writes a whole record. The value may alias any record, including r.
 func (r record) put(key, value []byte, kind Kind, expireAt int64, version uint64) {
 	keyLen := uint32(len(key))
 	if expireAt != 0 {

@@ -8,34 +8,34 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tree"
 )
 
-// Record is a key of a snapshot, as EachRecord reads it. Its bytes are good until EachRecord goes on.
+// Record is a key read from a snapshot by EachRecord. Its slices are valid only during the callback.
 type Record struct {
 	Key      []byte
 	Kind     Kind
 	ExpireAt int64
-	// Value is that of a string.
+	// Value is the value of a string.
 	Value []byte
-	// Count is how many elements a collection has, expired ones included, and Due when the first of
-	// them expires; 0: none does.
+	// Count is the number of elements of a collection, including expired ones. NextExpiry is the earliest expiry time
+	// of any element, or 0 if none expires.
 	Count int
 	Due   int64
-	// Head is what a stream has before its elements.
+	// Head is the header of a stream.
 	Head []byte
 
 	packed tree.Elements
-	trees  int // that follow in the snapshot
+	trees  int // number of unread trees that follow in the snapshot
 	in     *openedSnapshot
 }
 
-// EachRecord calls each for the keys of a snapshot, in no certain order, until it returns an error. It
-// makes no store, so it takes no more memory than one string needs. Only when it returns nil the snapshot
-// was whole.
+// EachRecord calls each for every key of a snapshot, in unspecified order, until it returns an error. It streams the
+// snapshot without building a store, so it needs only enough memory for one string. The snapshot is known to be intact
+// only if EachRecord returns nil.
 func EachRecord(src io.Reader, each func(*Record) error) error {
 	_, err := ReadRecords(src, each)
 	return err
 }
 
-// ReadRecords is EachRecord that also returns the users and documents of the snapshot.
+// ReadRecords is like EachRecord, but also returns the snapshot's users and metadata.
 func ReadRecords(src io.Reader, each func(*Record) error) (*Beside, error) {
 	beside := new(Beside)
 	in, err := openSnapshot(src)
@@ -54,7 +54,7 @@ func ReadRecords(src io.Reader, each func(*Record) error) (*Beside, error) {
 	return beside, nil
 }
 
-// record calls each for an item, and reads what that has left of it.
+// record calls each for an item, then skips the trees that each did not read.
 func (in *openedSnapshot) record(it *storedItem, each func(*Record) error) error {
 	r := Record{Key: it.key, Kind: it.Kind, ExpireAt: it.ExpireAt, in: in}
 	if it.Kind == String {
@@ -83,8 +83,8 @@ func (in *openedSnapshot) record(it *storedItem, each func(*Record) error) error
 	return nil
 }
 
-// Each calls f for the elements of a collection, as they are in the store (see package keyspace), until
-// it returns an error. It can be called once.
+// Each calls f for every element of a collection, in the store's encoding (see package keyspace), until f returns an
+// error. It may be called only once.
 func (r *Record) Each(f func(element []byte) error) error {
 	if r.trees == 0 {
 		return eachElement(r.packed, f)

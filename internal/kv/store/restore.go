@@ -13,20 +13,17 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tree"
 )
 
-// ErrCorrupt is wrapped by errors of Restore that mean that the bytes are no
-// snapshot, or not what was written.
+// ErrCorrupt is wrapped by the error of Restore if the input is not a snapshot or is damaged.
 var ErrCorrupt = errors.New("corrupt snapshot")
 
-// ErrLaterFormat is wrapped by errors of Restore that mean that a later version of
-// the program wrote the snapshot. It is not damaged.
+// ErrNewerFormat is wrapped by the error of Restore if the snapshot is not damaged but was written by a newer version.
 var ErrLaterFormat = errors.New("use the kvnode version that wrote it, or a newer one")
 
-// Restore replaces the content, seed and revision by those of a snapshot, which
-// must be all that the reader has. Everything is checked and no length is
-// believed before the bytes are there. When it fails the store is as before.
+// Restore replaces the content, seed and revision with those of a snapshot, which must be the reader's entire content.
+// All input is validated, and no length is trusted before its bytes have been read. On failure the store is unchanged.
 //
-// The new content is built aside, so both are in memory for a while. The caller
-// must not hold the lock: it is taken only to exchange the two.
+// The new content is built separately, so both are in memory for a while. The caller must not hold the lock; Restore
+// takes it only to swap the two.
 func (s *Store) Restore(r io.Reader) error {
 	fresh, err := load(r)
 	if err != nil {
@@ -40,7 +37,7 @@ func (s *Store) Restore(r io.Reader) error {
 	epoch, shared := s.index.epoch, s.index.shared
 	s.index, s.arena, s.compact, s.expiry = fresh.index, fresh.arena, fresh.compact, fresh.expiry
 	s.index.epoch, s.index.shared = epoch, shared
-	// Nothing of the new content is known to the snapshots that are in use.
+	// No open snapshot references the new content.
 	for n := range s.index.segments {
 		s.index.segments[n].epoch = epoch
 	}
@@ -95,7 +92,7 @@ func load(src io.Reader) (*Store, error) {
 	return fresh, in.end()
 }
 
-// openedSnapshot is a snapshot of which the header has been read.
+// snapshotReader reads a snapshot whose header has been parsed.
 type openedSnapshot struct {
 	*summingReader
 	format, gone          uint32
@@ -124,7 +121,7 @@ func openSnapshot(src io.Reader) (*openedSnapshot, error) {
 	return in, nil
 }
 
-// readRest reads what follows the keys, to the end.
+// readRest reads the sections after the keys, to the end of the snapshot.
 func (in *openedSnapshot) readRest(b *Beside) (err error) {
 	if in.format > formatWithoutAnswers {
 		err = new(answers).load(in.summingReader)
@@ -141,7 +138,7 @@ func (in *openedSnapshot) readRest(b *Beside) (err error) {
 	return err
 }
 
-// end checks that there is nothing more than the checksum, and that it is right.
+// end verifies the checksum and that nothing follows it.
 func (in *openedSnapshot) end() error {
 	want := in.crc
 	tail, err := in.next(4)
@@ -178,13 +175,13 @@ func (s *Store) loadGone(in *openedSnapshot) error {
 	return nil
 }
 
-// storedItem is a key of a snapshot. Key and value are valid until more is read.
+// storedItem is a key read from a snapshot. Its key and value are valid until the next read.
 type storedItem struct {
 	Item
 	key []byte
 }
 
-// eachItem calls f for all keys. f reads the elements that follow one (see Snapshot).
+// eachItem calls f for every key. f must read the tree elements that follow the key (see Snapshot).
 func (in *openedSnapshot) eachItem(f func(*storedItem) error) error {
 	var it storedItem
 	for n := uint64(0); n < in.count; n++ {
@@ -234,8 +231,7 @@ func (in *openedSnapshot) item(it *storedItem) error {
 	return nil
 }
 
-// add puts a key of a snapshot into the store. shift is added to the times at which it, or
-// something in it, expires.
+// add inserts a new key from a snapshot, adding shift to the expiry times of the key and its elements.
 func (s *Store) add(in *openedSnapshot, it *storedItem, shift int64) error {
 	if _, there := s.Get(it.key); there {
 		return fmt.Errorf("duplicate key: %w", ErrCorrupt)
@@ -243,7 +239,7 @@ func (s *Store) add(in *openedSnapshot, it *storedItem, shift int64) error {
 	return s.place(in, it, shift)
 }
 
-// place is add for a key that may be there; what it held goes.
+// putItem is like add, but overwrites the key if it exists.
 func (s *Store) place(in *openedSnapshot, it *storedItem, shift int64) error {
 	expireAt := shifted(it.ExpireAt, shift)
 	if it.Kind == Hash && shift != 0 {
@@ -269,7 +265,7 @@ func (s *Store) place(in *openedSnapshot, it *storedItem, shift int64) error {
 	return nil
 }
 
-// eachPiece calls f for the elements of a tree, piece by piece.
+// eachBlock calls f for each block of a tree's elements.
 func (in *openedSnapshot) eachPiece(f func(tree.Elements) error) error {
 	for {
 		head, err := in.next(4)
@@ -290,9 +286,9 @@ func (in *openedSnapshot) eachPiece(f func(tree.Elements) error) error {
 	}
 }
 
-// fillTree reads the elements of a tree, number n of its kind.
+// fillTree reads the elements of tree n of a collection into t.
 func (in *openedSnapshot) fillTree(t *tree.Tree, kind Kind, n int, shift int64) error {
-	// The order of most trees is that of hashes, which another seed changes.
+	// Most trees are ordered by hash, so a different seed changes their order.
 	inOrder := shift == 0 && (t.Order.By != tree.ByHash || t.Order.Seed == in.seed)
 	var before, key []byte
 	return in.eachPiece(func(b tree.Elements) error {
@@ -326,7 +322,7 @@ func (in *openedSnapshot) fillTree(t *tree.Tree, kind Kind, n int, shift int64) 
 	})
 }
 
-// load reads the answers and their number.
+// load reads the idempotency section of a snapshot.
 func (m *answers) load(in *summingReader) error {
 	head, err := in.next(8)
 	if err != nil {
@@ -355,7 +351,7 @@ func (m *answers) load(in *summingReader) error {
 	return nil
 }
 
-// summingReader sums what is read.
+// checksumReader computes the CRC of the bytes read.
 type summingReader struct {
 	r   *bufio.Reader
 	n   int64

@@ -6,33 +6,33 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wyhash"
 )
 
-// rollback is what it takes to undo the changes since Begin: what each key and each node was like
-// before the first of them. So it costs a copy of what is touched, however large the collections are.
-// The order in which nodes are numbered is not restored; nobody sees it.
+// undoLog holds the state needed to undo the changes since Begin: each key and node as it was before its first change.
+// Its cost is proportional to the data touched, however large the collections are. The allocation order of node IDs is
+// not restored, because it is not observable.
 type rollback struct {
 	revision, ended uint64
-	gone            *gone // nil: no key was deleted yet
+	gone            *gone // nil until a key is deleted
 	keys            []priorKey
 	nodes           []priorNode
-	seen            map[uint32]struct{} // numbers of nodes
-	freed           []uint32            // nodes given up since; they are not used again before the end
-	doomed          int                 // how many subtrees were given up before
-	cleared         *contents           // nil: Clear was not called
+	seen            map[uint32]struct{} // IDs of the saved nodes
+	freed           []uint32            // nodes freed since Begin; their IDs are not reused before Commit
+	doomed          int                 // length of Store.garbageTrees at Begin
+	cleared         *contents           // nil unless Clear was called
 }
 
-// priorKey is a key as it was: its record, or only its name if there was none.
+// priorKey is a saved key: its record, or only its name if it did not exist.
 type priorKey struct {
 	name   []byte
 	record record
 }
 
-// priorNode is a node as it was; without a body it was not in use.
+// priorNode is a saved node. A nil body means that it was not in use.
 type priorNode struct {
 	id, epoch uint32
 	body      []byte
 }
 
-// contents are what Clear replaces.
+// contents is the state that Clear replaces.
 type contents struct {
 	index       index
 	arena       arena
@@ -47,20 +47,19 @@ type contents struct {
 	apart       apart
 }
 
-// Begin has the store remember what changes replace, until Commit or Rollback. All three, and what
-// is between them, need the lock for writing without a break. The annex, the users and the answers
-// are no part of it.
+// Begin starts recording undo information, until Commit or Rollback. The caller must hold the write lock continuously
+// from Begin until one of them returns. Metadata, users and idempotency records are not rolled back.
 func (s *Store) Begin() {
 	s.rollback = &rollback{revision: s.revision, ended: s.ended, doomed: len(s.doomed)}
 }
 
-// Commit lets the changes since Begin stay.
+// Commit keeps the changes made since Begin.
 func (s *Store) Commit() {
 	s.nodes.vacate(s.rollback.freed...)
 	s.rollback = nil
 }
 
-// Rollback makes keys and revision what they were at Begin.
+// Rollback restores the keys and the revision to their state at Begin.
 func (s *Store) Rollback() {
 	b := s.rollback
 	s.rollback = nil
@@ -92,13 +91,13 @@ func (s *Store) Rollback() {
 	}
 }
 
-// noteKey keeps a key that is about to change, whose record is old; nil: there is none.
+// saveKey saves a key that is about to change. old is its record, or nil if it does not exist.
 func (b *rollback) noteKey(key []byte, old record) {
 	switch {
 	case b.cleared != nil:
 	case old == nil:
 		b.keys = append(b.keys, priorKey{name: slices.Clone(key)})
-	case old.version() <= b.revision: // else it has been changed since, and was kept then
+	case old.version() <= b.revision: // otherwise it has changed since Begin and is already saved
 		b.keys = append(b.keys, priorKey{record: slices.Clone(old[:old.size()])})
 	}
 }
@@ -109,7 +108,7 @@ func (b *rollback) noteGone(g *gone) {
 	}
 }
 
-// noteClear keeps what Clear is about to replace.
+// saveContents saves the state that Clear is about to replace.
 func (b *rollback) noteClear(s *Store) {
 	b.noteGone(&s.gone)
 	if b.cleared == nil {
@@ -118,7 +117,7 @@ func (b *rollback) noteClear(s *Store) {
 	b.freed = nil
 }
 
-// noteNode keeps a node that is about to change, and tells whether it is the first time.
+// saveNode saves a node that is about to change, and reports whether this is its first change.
 func (b *rollback) noteNode(id, epoch uint32, body []byte) (first bool) {
 	if b.cleared != nil {
 		return false
@@ -134,7 +133,7 @@ func (b *rollback) noteNode(id, epoch uint32, body []byte) (first bool) {
 	return true
 }
 
-// restore gives a node the body that it had.
+// restore reinstates a saved node.
 func (s *treeNodes) restore(n priorNode) {
 	body, epoch := &s.page(n.id)[n.id%pageNodes], &s.nodes.pages[n.id/pageNodes].epochs[n.id%pageNodes]
 	s.nodes.used += int64(len(n.body) - len(*body))

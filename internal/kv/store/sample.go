@@ -1,19 +1,19 @@
 package store
 
-// Places returns the number of places that At knows. It is not zero, and grows and
-// shrinks with the number of keys: of more than a hundred keys each has fewer than 20.
+// Positions returns the number of positions that At accepts. It is never zero and is proportional to the number of
+// keys: with more than a hundred keys, there are fewer than 20 positions per key.
 func (s *Store) Places() uint64 {
 	return uint64(len(s.index.directory)) * uint64(s.index.widest)
 }
 
-// At returns the key at a place below Places, expired or not; most places have none. Of
-// all places one has a given key, so random places give every key the same chance. It
-// needs the lock for reading; the next write changes what is where.
+// At returns the key, expired or not, at a position below Positions. Most positions are empty. Each key has exactly one
+// position, so random positions sample the keys uniformly. Any write may change the positions. The caller must hold the
+// read lock.
 func (s *Store) At(place uint64) (key []byte, item Item, ok bool) {
 	x := &s.index
 	at, slot := place/uint64(x.widest), place%uint64(x.widest)
 	g := &x.segments[x.directory[at]]
-	// A segment counts where the directory names it first.
+	// Count a segment only at its first directory entry.
 	if at&(1<<(x.depth-g.depth)-1) != 0 || slot >= uint64(len(g.slots)) {
 		return nil, Item{}, false
 	}

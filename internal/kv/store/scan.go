@@ -1,18 +1,16 @@
 package store
 
-// CursorEnd is above all cursors of Scan.
+// CursorEnd is the exclusive upper bound of Scan's cursors.
 const CursorEnd = 1 << tagBits
 
-// Scan calls fn for about count keys, expired ones included, and returns the
-// cursor to go on with; 0 both begins a scan and ends it. Cursors are below
-// CursorEnd, and any number below it is one.
+// Scan calls fn for about count keys, including expired ones, and returns the next cursor. The cursor 0 both starts and
+// ends a scan. Every number below CursorEnd is a valid cursor.
 //
-// A key that is there from the beginning of a scan to its end is seen at least
-// once, and in fact exactly once: the order is that of the keys' hashes, whatever
-// is written meanwhile, and on every replica alike. When fn returns false the
-// scan stops, and the returned cursor comes back to some keys that were seen.
+// A key that exists throughout a scan is returned exactly once, because keys are scanned in hash order, which is
+// independent of concurrent writes and the same on every replica. If fn returns false, the scan stops, and resuming
+// from the returned cursor may repeat some keys.
 //
-// It needs the lock for reading. fn must not change the store.
+// fn must not modify the store. The caller must hold the read lock.
 func (s *Store) Scan(cursor uint64, count int, fn func(key []byte, item Item) bool) (next uint64) {
 	seen, steps := 0, 0
 	for cursor < CursorEnd && seen < count && steps < 10*count {

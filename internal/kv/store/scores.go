@@ -8,14 +8,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tree"
 )
 
-// The scores of most sorted sets are whole numbers. In the record of a small one those are varints,
-// which saves up to a fifth of it: shortScores then stands in the place of the number of trees.
+// Most sorted sets have integer scores. The record of a small sorted set stores those as varints, which saves up to a
+// fifth of its size. shortScores then replaces the number of trees in the flags.
 //
-// Nobody else has to know. set makes them short, and record.item long again: snapshots, hashes and
-// the doors see eight bytes for every score.
+// The compression is internal: set applies it and record.item reverses it. Snapshots, hashes and accessors see eight
+// bytes for every score.
 const shortScores = 3
 
-// appendShort adds the value of a sorted set's record, with short scores if all can be.
+// appendShort appends the value of a sorted set's record, with varint scores if all scores are integers.
 func appendShort(dst, value []byte) []byte {
 	from := len(dst)
 	if value[0]&(treesMask|dueFlag) != 0 {
@@ -38,19 +38,18 @@ func appendShort(dst, value []byte) []byte {
 	return dst
 }
 
-// wholeScore returns the score of an element as an integer, if that is the same number.
+// integerScore returns an element's score as an integer, if the conversion is lossless.
 func wholeScore(element []byte) (n int64, ok bool) {
 	const exact = 1 << 53
 	score := tree.Score(element)
-	if !(math.Abs(score) < exact) { // nor if it is none
+	if !(math.Abs(score) < exact) { // also rejects NaN
 		return 0, false
 	}
 	n = int64(score)
 	return n, float64(n) == score && (n != 0 || !math.Signbit(score))
 }
 
-// withLongScores returns the value of a sorted set's record as it was given to set, in room if it is
-// another one and fits.
+// withLongScores reverses appendShort. If the value was compressed, it is expanded into buf if it fits.
 func withLongScores(room, value []byte) []byte {
 	if value[0]&treesMask != shortScores {
 		return value

@@ -37,7 +37,7 @@ func TestScoresComeOutOfARecordAsTheyWentIn(t *testing.T) {
 	}
 }
 
-// TestAScoreOfMinusZeroStays: no door writes one, but what a snapshot has is not changed.
+// TestNegativeZeroScoreIsPreserved covers a score that no accessor writes but that a snapshot may contain.
 func TestAScoreOfMinusZeroStays(t *testing.T) {
 	element := []byte{127, 255, 255, 255, 255, 255, 255, 255, 'm'}
 	require.True(t, tree.Score(element) == 0 && math.Signbit(tree.Score(element)))

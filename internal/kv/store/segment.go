@@ -9,10 +9,9 @@ import "math"
 //	|    tag    | expi |  location |
 //	+-----------+------+-----------+
 //
-// The tag is the top 27 bits of the key's hash, the bits that choose the segment
-// included. So a segment can split and shrink without looking at the keys, and
-// two keys of a partition are mixed up (and told apart by a look at the record)
-// about once in 134 million.
+// The tag is the top 27 bits of the key's hash, including the bits that select the segment. A segment can therefore
+// split and shrink without reading any keys. Two keys have the same tag with a probability of about 1 in 134 million,
+// and are then distinguished by their records.
 type entry uint64
 
 const (
@@ -39,19 +38,19 @@ func tagOf(hash uint64) uint32 { return uint32(hash >> tagShift) }
 const (
 	minSlots = 8
 	maxSlots = 256
-	// moreSlots is by how many a segment grows at a time: doubled ones would be half empty.
+	// moreSlots is the increment by which a segment grows. Doubling would leave it half empty.
 	moreSlots = 32
 	noExpiry  = math.MaxInt64
 )
 
-// segment holds the keys whose hash begins with its prefix, by open addressing
-// with linear probing. Deletion moves entries back, so there are no tombstones.
+// segment is an open-addressing hash table, with linear probing, of the keys whose hash starts with its prefix. It uses
+// backward-shift deletion, so there are no tombstones.
 type segment struct {
 	slots []entry
 	count int
-	depth uint8  // bits of the prefix
-	epoch uint32 // below the index's epoch: the slots may be shared with a snapshot
-	// soonest is a lower bound of the expiry times in the segment.
+	depth uint8  // length of the prefix in bits
+	epoch uint32 // if below the index's epoch, the slots may be shared with a snapshot
+	// earliest is a lower bound on the expiry times in the segment.
 	soonest int64
 }
 
@@ -59,12 +58,12 @@ func newSegment(slots int, depth uint8, epoch uint32) segment {
 	return segment{slots: make([]entry, slots), depth: depth, epoch: epoch, soonest: noExpiry}
 }
 
-// full tells whether one more entry would make probing slow.
+// full reports whether the segment has reached its maximum load factor.
 func (g *segment) full() bool { return isFull(g.count, len(g.slots)) }
 
 func isFull(count, slots int) bool { return count >= slots*13/16 }
 
-// slotsAfter returns the size to which a full segment grows that cannot split.
+// slotsAfter returns the next size for a full segment that cannot split.
 func slotsAfter(slots int) int {
 	if slots >= maxSlots {
 		return 2 * slots
@@ -72,7 +71,7 @@ func slotsAfter(slots int) int {
 	return min(maxSlots, slots+min(slots, moreSlots))
 }
 
-// slotsFor returns the size of a segment with so many entries and room for more.
+// slotsFor returns the smallest segment size that holds count entries without being full.
 func slotsFor(count int) int {
 	slots := minSlots
 	for isFull(count, slots) {
@@ -81,13 +80,13 @@ func slotsFor(count int) int {
 	return slots
 }
 
-// home is the slot where the search for a tag begins. Multiplying spreads the low
-// bits of the tag, which are all that differs in a deep segment.
+// home returns the first slot of a tag's probe sequence. The multiplication spreads the tag's low bits, which are the
+// only ones that differ in a deep segment.
 func (g *segment) home(tag uint32) int {
 	return int(uint64(tag*0x9E3779B1) * uint64(len(g.slots)) >> 32)
 }
 
-// after returns the slot where the search goes on.
+// nextSlot returns the slot after i in a probe sequence.
 func (g *segment) after(i int) int {
 	if i++; i < len(g.slots) {
 		return i
@@ -95,7 +94,7 @@ func (g *segment) after(i int) int {
 	return 0
 }
 
-// distance is how many steps of the search lead from one slot to another.
+// distance returns the number of probe steps from one slot to another.
 func (g *segment) distance(from, to int) int {
 	if to < from {
 		to += len(g.slots)
@@ -103,7 +102,7 @@ func (g *segment) distance(from, to int) int {
 	return to - from
 }
 
-// insert adds an entry that is not there yet; the segment must not be full.
+// insert adds a new entry. The segment must not be full.
 func (g *segment) insert(e entry) {
 	i := g.home(e.tag())
 	for g.slots[i] != 0 {
@@ -122,7 +121,7 @@ func (g *segment) remove(i int) {
 		if e == 0 {
 			break
 		}
-		// e may move to i if its home is not in (i, j], going round.
+		// e may move to i if its home is not in the cyclic range (i, j].
 		if g.distance(g.home(e.tag()), j) >= g.distance(i, j) {
 			g.slots[i] = e
 			i = j
@@ -131,7 +130,7 @@ func (g *segment) remove(i int) {
 	g.slots[i] = 0
 }
 
-// resized returns the segment with another number of slots.
+// resized returns a copy of the segment with a different number of slots.
 func (g *segment) resized(slots int, epoch uint32) segment {
 	n := newSegment(slots, g.depth, epoch)
 	n.soonest = g.soonest
@@ -147,7 +146,7 @@ func (g *segment) resized(slots int, epoch uint32) segment {
 func (g *segment) split(epoch uint32) (zero, one segment) {
 	depth, ones := g.depth+1, 0
 	for _, e := range g.slots {
-		ones += int(e.tag() >> (tagBits - depth) & 1) // that of an empty slot is 0
+		ones += int(e.tag() >> (tagBits - depth) & 1) // an empty slot adds 0
 	}
 	zero, one = newSegment(slotsFor(g.count-ones), depth, epoch), newSegment(slotsFor(ones), depth, epoch)
 	zero.soonest, one.soonest = g.soonest, g.soonest

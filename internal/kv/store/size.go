@@ -6,12 +6,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tree"
 )
 
-// lookedAt is how many nodes of each level of a tree SizeOf looks at.
+// sampleNodes is the number of nodes that SizeOf samples at each level of a tree.
 const lookedAt = 256
 
-// SizeOf returns the bytes that a key and what it holds take: the record, its entry in the index and the
-// nodes with its elements. Of a very large collection it looks at some nodes and takes the others to be like
-// them. It needs the lock for reading.
+// SizeOf returns the size in bytes of a key and its value: the record, its index entry and its tree nodes. For a very
+// large collection it extrapolates from a sample of the nodes. The caller must hold the read lock.
 func (s *Store) SizeOf(key []byte, it Item) int64 { return s.sizeOf(key, it, lookedAt) }
 
 // ExactSizeOf is SizeOf without sampling, so removing elements never appears as growth.
@@ -33,7 +32,7 @@ func (s *Store) sizeOf(key []byte, it Item, sample int) int64 {
 }
 
 func (s *Store) treeBytes(root tree.Root, sample int) (size int64) {
-	level, nodes := []uint32{root.Node}, int64(1) // nodes is how many the level has, level some of them
+	level, nodes := []uint32{root.Node}, int64(1) // level is a sample of this level's nodes; nodes is their total
 	for height := root.Height; ; height-- {
 		var children []uint32
 		bytes := int64(0)

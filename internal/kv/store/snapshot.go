@@ -13,41 +13,40 @@ import (
 
 // The snapshot format, little endian:
 //
-//	+----------+--------+--------+------+----------+-------+
-//	| RKVSTATE | format |  gone  | seed | revision | count |   header, 40 bytes
-//	+----------+--------+--------+------+----------+-------+
-//	| version |                                              gone times
+//	+----------+--------+------------+------+----------+-------+
+//	| RKVSTATE | format | tombstones | seed | revision | count |   header, 40 bytes
+//	+----------+--------+------------+------+----------+-------+
+//	| version |                                                    per tombstone bucket
 //	+---------+
-//	| keyLen | valueLen | version | expireAt | key | value |   count times
+//	| keyLen | valueLen | version | expireAt | key | value |       per key, count times
 //	+--------+----------+---------+----------+-----+-------+
-//	| answers |                                              their number
-//	+----+----+--------+----------+--------+--------+
-//	| id | fingerprint | expireAt | length | answer |        answers times, oldest first
-//	+----+-----+-------+----------+--------+--------+
-//	| revision | length | document |                          of the users
-//	+----------+--------+----------+
-//	| documents |                                            their number
-//	+-------+---+-----+--------+------+----------+
-//	| shelf | nameLen | length | name | document |            documents times; see annex.go
-//	+-------+---------+--------+------+----------+
-//	| crc32c |                                               of all before it
+//	| records |                                                    number of idempotency records
+//	+----+----+--------+----------+--------+-------+
+//	| id | fingerprint | expireAt | length | reply |               per record, oldest first
+//	+----+-----+-------+----------+--------+-------+
+//	| revision | length | users |                                  the user list
+//	+----------+--------+-------+
+//	| entries |                                                    number of metadata entries
+//	+---------+-+---------+--------+------+-------+
+//	| namespace | nameLen | length | name | value |                per entry; see metadata.go
+//	+-----------+---------+--------+------+-------+
+//	| crc32c |                                                     of everything before it
 //	+--------+
 //
-// format, gone, keyLen, valueLen, nameLen, length and crc32c are 4 bytes, id and fingerprint 16,
-// shelf 1, the others 8. gone is the number of buckets that deleted keys are remembered in, or 0
-// if there was none yet.
+// format, tombstones, keyLen, valueLen, nameLen, length and crc32c are 4 bytes, id and fingerprint are 16, namespace is
+// 1, and the other numbers are 8. tombstones is the number of buckets in the tombstone summary, or 0 if no key has been
+// deleted yet.
 //
-// The four top bits of a version are the kind of the value. That of a collection is as in its
-// record (see Collection), without the numbers of nodes; the elements of each of its trees
-// follow it, in pieces:
+// The top four bits of a version are the kind of the value. A collection's value is encoded as in its record (see
+// Collection), but without meaningful node IDs. The elements of each of its trees follow in blocks:
 //
 //	+--------+----------+-----+---+
-//	| length | elements | ... | 0 |                            length and 0 are 4 bytes
+//	| length | elements | ... | 0 |                                length and 0 are 4 bytes
 //	+--------+----------+-----+---+
 //
-// The earliest format that has all there is to write is written, so that nodes of earlier
-// versions can read it: format 5 lacks streams and the documents, format 4 has strings only, format 3 lacks the users, format 2 also the
-// answers and their number. Format 1 is format 2 with 0 as gone.
+// A snapshot is written in the oldest format that can represent its content, so that nodes running older versions can
+// read it. Format 5 lacks streams and metadata, format 4 has only strings, format 3 also lacks the users, and format 2
+// also lacks the idempotency section. Format 1 is format 2 with tombstones always 0.
 const (
 	snapshotMagic        = "RKVSTATE"
 	snapshotFormat       = 6
@@ -63,8 +62,7 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Snapshot is the content of a store at one moment. It stays as it is while the
-// store changes. It must be released.
+// Snapshot is a point-in-time view of a store, unaffected by later changes. It must be released.
 type Snapshot struct {
 	store       *Store
 	segments    [][]entry
@@ -75,16 +73,15 @@ type Snapshot struct {
 	apart       apart
 	gone        gone
 	answers     []answerChunk
-	answered    int // how many answers there are
+	answered    int // number of idempotency records
 	users       users
 	annex       annex
 	nodes       frozenNodes
 	collections [kinds]int
 }
 
-// Snapshot freezes the content. It copies neither keys nor entries, only the lists
-// of segments (24 bytes for about 150 keys) and of chunks; what is changed later
-// is copied then. It needs the lock for writing.
+// Snapshot returns a copy-on-write snapshot of the store. It copies neither keys nor index entries, only the lists of
+// segments (24 bytes per roughly 150 keys) and chunks. The caller must hold the write lock.
 func (s *Store) Snapshot() *Snapshot {
 	p := &Snapshot{
 		store:    s,
@@ -113,18 +110,18 @@ func (s *Store) Snapshot() *Snapshot {
 	}
 	s.index.epoch++
 	s.index.shared++
-	s.compact.victim = 0 // its chunk is held now
+	s.compact.victim = 0 // the snapshot now pins that chunk
 	return p
 }
 
 // Len returns the number of keys in the snapshot.
 func (p *Snapshot) Len() int { return p.count }
 
-// Revision returns the revision that the store had.
+// Revision returns the store's revision at the time of the snapshot.
 func (p *Snapshot) Revision() uint64 { return p.revision }
 
-// Release gives up what the snapshot holds in memory. It takes the store's lock,
-// so the caller must not hold it. Only the first call does something.
+// Release frees the memory that the snapshot pins. It takes the store's lock, so the caller must not hold it. Calls
+// after the first do nothing.
 func (p *Snapshot) Release() {
 	if p.store == nil {
 		return
@@ -140,8 +137,8 @@ func (p *Snapshot) Release() {
 	*p = Snapshot{}
 }
 
-// WriteTo writes the snapshot out. It needs no lock and may be called until
-// Release. It returns the number of bytes written and the writer's error.
+// WriteTo serializes the snapshot. It needs no lock and may be called any time before Release. It returns the number of
+// bytes written and any error from w.
 func (p *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	sum := &summingWriter{w: w}
 	b := bufio.NewWriterSize(sum, snapshotBuffered)
@@ -151,7 +148,7 @@ func (p *Snapshot) WriteTo(w io.Writer) (int64, error) {
 		buckets = nil
 	}
 	format := p.format()
-	b.Write(p.head(format, buckets)) // errors stick to b and come out of Flush
+	b.Write(p.head(format, buckets)) // b's errors are sticky and returned by Flush
 
 	room := make([]byte, 0, 4<<10) // see itemIn
 	for _, slots := range p.segments {
@@ -187,7 +184,7 @@ func (p *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	return sum.n, nil
 }
 
-// head returns what comes before the keys.
+// head encodes the header and the tombstone summary.
 func (p *Snapshot) head(format uint32, buckets []uint64) []byte {
 	head := make([]byte, 0, snapshotHeader+8*len(buckets))
 	head = append(head, snapshotMagic...)
@@ -202,7 +199,7 @@ func (p *Snapshot) head(format uint32, buckets []uint64) []byte {
 	return head
 }
 
-// format returns the earliest one that has all of the snapshot.
+// format returns the oldest format that can represent the snapshot.
 func (p *Snapshot) format() uint32 {
 	switch {
 	case p.annex.count() > 0 || p.collections[Stream] > 0:
@@ -227,7 +224,7 @@ func (p *Snapshot) writeRecord(b *bufio.Writer, r record, room []byte) {
 	binary.LittleEndian.PutUint64(h[16:], uint64(it.ExpireAt))
 	b.Write(h[:])
 	b.Write(r.key())
-	if !it.hasTrees() { // a record has what a snapshot has
+	if !it.hasTrees() { // the value is complete without trees
 		b.Write(it.Value)
 		return
 	}
@@ -238,7 +235,7 @@ func (p *Snapshot) writeCollection(b *bufio.Writer, it Item) {
 	c := it.Collection()
 	roots := c.Trees
 	for i := range c.roots() {
-		c.Trees[i].Node = 1 // any number: whoever reads it makes nodes of its own
+		c.Trees[i].Node = 1 // a placeholder; the reader allocates its own nodes
 	}
 	b.Write(c.append(nil))
 	for _, root := range roots {
@@ -254,7 +251,7 @@ func (p *Snapshot) writeCollection(b *bufio.Writer, it Item) {
 	}
 }
 
-// summingWriter counts and sums what passes.
+// checksumWriter counts the bytes written and computes their CRC.
 type summingWriter struct {
 	w   io.Writer
 	n   int64

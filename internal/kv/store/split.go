@@ -7,23 +7,24 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// A store gives a part of its keys to a new one in no time. Each takes the chunks that have records of its slots; see
-// groups. Both have the whole index at first, the nodes of all trees and the few chunks with records of both, in the same
-// memory. That is copied before either changes it, as for a snapshot, but for good, and Prune takes out step by step what is
-// the other's. Nobody can tell from outside: what is not a store's own counts for nothing, is in no snapshot and in no Hash.
+// A split moves some of a store's keys to a new store without copying them. Each store takes the chunks that hold
+// records of its slots; see slotGroups. Initially the two share the whole index, all tree nodes, and the few chunks
+// with records of both. The shared memory is copy-on-write, as for a snapshot, but permanently. Prune then
+// incrementally removes the other store's keys, called foreign keys. Foreign keys are not observable: they are excluded
+// from counts, snapshots and Hash.
 
-// apart is what a store has of the other part.
+// foreignKeys tracks the keys that remain in a store after a split assigned them to another.
 type apart struct {
-	own   ring.Range // the slots whose keys are the store's own
-	keys  int        // how many others there are
-	bytes int64      // about what they take of chunks and nodes that the store still has
-	next  uint32     // the segment where Prune goes on
+	own   ring.Range // the slots that this store owns
+	keys  int        // number of foreign keys
+	bytes int64      // their estimated size in the chunks and nodes that the store still has
+	next  uint32     // next segment to prune
 }
 
-// has tells whether a key is not the store's own.
+// has reports whether a key is foreign.
 func (a *apart) has(key []byte) bool { return a.keys > 0 && !a.own.Has(ring.Slot(key)) }
 
-// ownRecord returns the record of an entry, or nil if the entry is empty or another store's.
+// ownRecord returns the record of an entry, or nil if the entry is empty or foreign.
 func (s *Store) ownRecord(e entry) record {
 	if e == 0 {
 		return nil
@@ -34,17 +35,19 @@ func (s *Store) ownRecord(e entry) record {
 	return nil
 }
 
-// SetSlots says which slots the store is for, and how often it was split. It needs the lock for writing.
+// SetSlots sets the slot range that the store owns and the number of times it has been split. The caller must hold the
+// write lock.
 func (s *Store) SetSlots(own ring.Range, splits int) { s.apart.own, s.splits = own, splits }
 
-// Has tells whether the store is for a key, be it there or not. It needs the lock for reading.
+// Owns reports whether a key's slot belongs to the store, whether or not the key exists. The caller must hold the read
+// lock.
 func (s *Store) Has(key []byte) bool { return s.apart.own.Has(ring.Slot(key)) }
 
-// Splits returns how often the store was split. It needs the lock for reading.
+// Splits returns the number of times the store has been split. The caller must hold the read lock.
 func (s *Store) Splits() int { return s.splits }
 
-// slotCounts is how many keys there are in each slot, but for those of whole databases. Most partitions have
-// few neighbouring slots, so they are in pages.
+// slotCounts holds the number of keys in each hash slot, excluding keys of single-partition databases. It is paged,
+// because most partitions own only a few adjacent slots.
 type slotCounts [ring.Slots / slotsInPage]*[slotsInPage]uint32
 
 const slotsInPage = 256
@@ -57,7 +60,7 @@ func (c *slotCounts) add(slot uint16, n int) {
 	(*page)[slot%slotsInPage] += uint32(n)
 }
 
-// memory returns the bytes that the counts take.
+// memory returns the memory used by the counts, in bytes.
 func (c *slotCounts) memory() (bytes int64) {
 	for _, page := range c {
 		if page != nil {
@@ -77,17 +80,18 @@ func (c *slotCounts) clone() (out slotCounts) {
 	return out
 }
 
-// Split returns a new store that has the keys in some slots, and this one has only those in others. Revisions
-// go on from where they are in both, and so does what is remembered of deleted keys and of answers. Scripts and
-// settings are in both, too; users and transactions stay. The changes before stay as well, with one that names the
-// partition which the new store is for. It takes time for the lists of segments, chunks and pages only. It needs the lock
-// for writing.
+// Split restricts the store to the slots in own and returns a new store with the keys in others.
+//
+// Both stores continue from the current revision, and both keep the tombstone summary, idempotency records, scripts and
+// settings. Users and transactions stay in this store. So does the history, which gains a change naming the child
+// partition into. The cost is proportional only to the number of segments, chunks and pages. The caller must hold the
+// write lock.
 func (s *Store) Split(own, others ring.Range, into uint32) *Store {
 	s.revision++
 	if s.history != nil {
 		s.history.note(ChangeSplit, String, s.revision, nil, nil, int64(into))
 	}
-	// Snapshots and the stores of earlier splits may look into chunks that are older.
+	// Chunks older than this epoch may be referenced by snapshots or by the stores of earlier splits.
 	unseen := s.index.lent
 	if s.index.shared > 0 {
 		unseen = s.index.epoch
@@ -99,7 +103,7 @@ func (s *Store) Split(own, others ring.Range, into uint32) *Store {
 		index: s.index.clone(), arena: s.arena.clone(), nodes: s.nodes.clone(), expiry: s.expiry, gone: s.gone,
 		answers: s.answers.clone(), doomed: slices.Clone(s.doomed), seed: s.seed, revision: s.revision, born: s.revision,
 		collections: s.collections, databases: s.databases, slots: s.slots.clone(),
-		apart: s.apart, // what is left of the last split
+		apart: s.apart, // foreign keys left from the previous split
 	}
 	t.expiry.position, t.expiry.sweep = 0, noExpiry
 	t.annex.takeFrom(&s.annex, Scripts, Libraries, Settings, Evaluated)
@@ -112,7 +116,8 @@ func (s *Store) Split(own, others ring.Range, into uint32) *Store {
 	return t
 }
 
-// keep makes only the keys in some slots the store's own. Nobody else has looked into chunks from epoch unseen on.
+// restrictTo marks all keys outside own as foreign. Chunks from privateEpoch on are not shared with any snapshot or
+// earlier split.
 func (s *Store) keep(own ring.Range, unseen uint32) {
 	before, bytes := s.Len(), s.Bytes()
 	for slot := range ring.Slots {
@@ -130,7 +135,7 @@ func (s *Store) keep(own ring.Range, unseen uint32) {
 	}
 	s.apart.own, s.apart.next = own, 0
 	alone := s.keepChunks(own, unseen)
-	// Of the rest it has about as much as it has of the keys.
+	// Assume that the store's share of the shared bytes equals its share of the keys.
 	share := int64(float64(bytes) * float64(s.Len()) / float64(max(before, 1)))
 	s.apart.bytes = max(0, s.arena.live+s.nodes.used-max(share, alone))
 	s.arena.groups = groupsOf(own)
@@ -138,7 +143,8 @@ func (s *Store) keep(own ring.Range, unseen uint32) {
 	s.endPruning()
 }
 
-// keepChunks drops the chunks without records of some slots, and returns the live bytes of those that have no others.
+// keepChunks drops the chunks with no records in own, and returns the live bytes of the chunks that have only such
+// records.
 func (s *Store) keepChunks(own ring.Range, unseen uint32) (alone int64) {
 	for n := range s.arena.chunks {
 		switch c := &s.arena.chunks[n]; {
@@ -154,7 +160,7 @@ func (s *Store) keepChunks(own ring.Range, unseen uint32) (alone int64) {
 		case c.isWithin(own):
 			alone += c.liveBytes()
 			if c.epoch >= unseen {
-				c.epoch = s.index.epoch // its records can be changed where they are
+				c.epoch = s.index.epoch // its records may be modified in place
 			}
 		}
 	}
@@ -198,12 +204,12 @@ func (m *answers) clone() answers {
 	c := *m
 	c.chunks, c.index = slices.Clone(m.chunks), maps.Clone(m.index)
 	for i := range c.chunks {
-		c.chunks[i].buf = slices.Clip(c.chunks[i].buf) // behind it this one writes
+		c.chunks[i].buf = slices.Clip(c.chunks[i].buf) // the original appends into the spare capacity
 	}
 	return c
 }
 
-// takeFrom puts the documents of some shelves of another annex into an empty one.
+// copyFrom copies the entries of the given namespaces into empty metadata.
 func (a *annex) takeFrom(from *annex, shelves ...Shelf) {
 	for _, shelf := range shelves {
 		for name, document := range from.shelves[shelf] {

@@ -13,8 +13,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tree"
 )
 
-// TestHalvesOfAStoreAreStoresOfTheirOwn splits a store and goes on with both halves, each beside a store
-// that never had anything else.
+// TestSplitHalvesAreIndependent splits a store and keeps writing to both halves, comparing each with a store that only
+// ever held that half's keys.
 func TestHalvesOfAStoreAreStoresOfTheirOwn(t *testing.T) {
 	defer func(was int) { groupRecords = was }(groupRecords)
 	rapid.Check(t, func(t *rapid.T) {
@@ -60,7 +60,7 @@ func TestHalvesOfAStoreAreStoresOfTheirOwn(t *testing.T) {
 			frozen.Release()
 		}
 		halves[1] = s.Split(lower, upper, 1)
-		var whole [2]*Store // what each half must be like
+		var whole [2]*Store // reference store for each half
 		for n, own := range []ring.Range{lower, upper} {
 			whole[n] = New(0)
 			_, err = Distribute(bytes.NewReader(before.Bytes()), func(key []byte) *Store {
@@ -134,7 +134,7 @@ func TestHalvesOfAStoreAreStoresOfTheirOwn(t *testing.T) {
 	})
 }
 
-// TestAStoreIsSplitAgainAndAgain before it has given back what went to others.
+// TestRepeatedSplitBeforePruning splits stores that still hold foreign keys from earlier splits.
 func TestAStoreIsSplitAgainAndAgain(t *testing.T) {
 	defer func(was int) { groupRecords = was }(groupRecords)
 	for try := range 100 {
@@ -200,8 +200,8 @@ func TestAStoreIsSplitAgainAndAgain(t *testing.T) {
 	}
 }
 
-// TestALargeStoreIsSplitWithoutCopying five times over, as when three nodes become five: that takes little
-// memory, and far less work than to look at each key each time.
+// TestSplitLargeStoreWithoutCopying does five rounds of splits, as when three nodes become five. This must take little
+// memory, and far less work than reading every key in every round.
 func TestALargeStoreIsSplitWithoutCopying(t *testing.T) {
 	const keys, rounds, step, listOfChunks = 600_000, 5, 100, 300 << 10
 	first := New(1)
@@ -235,7 +235,7 @@ func TestALargeStoreIsSplitWithoutCopying(t *testing.T) {
 	require.Less(t, looks, 2*keys*rounds/4)
 }
 
-// addMembers makes a key hold a set, large ones in a tree.
+// addMembers sets a key to a tree-backed list of count+1 elements.
 func addMembers(s *Store, key []byte, from, count int) {
 	c := Collection{}
 	root := s.Tree(List, 0, tree.Root{})
@@ -246,7 +246,7 @@ func addMembers(s *Store, key []byte, from, count int) {
 	s.Put(key, List, &c, 0)
 }
 
-// BenchmarkSplit is until both halves have only their own keys.
+// BenchmarkSplit measures a split, including the pruning of both halves.
 func BenchmarkSplit(b *testing.B) {
 	for _, keys := range []int{10_000, 1_000_000} {
 		b.Run(fmt.Sprint(keys), func(b *testing.B) {

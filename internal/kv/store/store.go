@@ -8,10 +8,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wyhash"
 )
 
-// Kind is the type of what a key holds. Snapshots have the numbers.
+// Kind is the type of a value. The numbers are stored in snapshots and must not change.
 type Kind uint8
 
-// The kinds.
+// The value types.
 const (
 	String Kind = iota
 	Hash
@@ -23,32 +23,30 @@ const (
 	kinds = iota
 )
 
-// Item is what a key holds.
+// Item is the value and attributes of a key.
 type Item struct {
 	Kind Kind
-	// Value lies in the store's memory: read only, and only while the lock is held.
+	// Value aliases the store's memory. It is read-only and valid only while the lock is held.
 	Value []byte
-	// ExpireAt is when the key ceases to exist, in milliseconds since the Unix
-	// epoch; 0 means never.
+	// ExpireAt is the key's expiry time in Unix milliseconds; 0 means never.
 	ExpireAt int64
-	// Version is the store's revision at which the key was last set. It is never 0, but in
-	// the Item of a key that is not there.
+	// Version is the store's revision when the key was last set. It is 0 only if the key does not exist.
 	Version uint64
 }
 
-// Exists tells whether there is such a key.
+// Exists reports whether the key exists.
 func (i Item) Exists() bool { return i.Version != 0 }
 
-// Expired tells whether the item must not be seen any more at now (milliseconds
-// since the Unix epoch). As in Redis, a key lives through its last millisecond.
+// Expired reports whether the item has expired at now (Unix milliseconds). As in Redis, a key is still live during the
+// millisecond of its expiry time.
 func (i Item) Expired(now int64) bool { return i.ExpireAt != 0 && now > i.ExpireAt }
 
-// Store is the data of one partition. The embedded lock is taken by callers, not
-// by the methods: see each of them. Make one with New.
+// Store is the data of one partition. Its methods do not take the embedded lock; callers must, as each method
+// documents. Create a Store with New.
 type Store struct {
 	sync.RWMutex
 
-	// All fields are guarded by the lock. Reading methods change none of them.
+	// All fields are guarded by the lock. Read methods modify none of them.
 	index    index
 	arena    arena
 	compact  compaction
@@ -58,40 +56,37 @@ type Store struct {
 	answers  answers
 	users    users
 	annex    annex
-	nodes    nodes    // of large collections
-	doomed   []doomed // nodes of collections that are gone
+	nodes    nodes    // tree nodes of large collections
+	doomed   []doomed // trees of deleted collections, not yet freed
 	seed     uint64
 	revision uint64
-	history  *history  // nil: none is kept
-	rollback *rollback // nil: changes are for good
-	touched  *touched  // nil: nobody asks
-	// ended is how many keys have expired since revision born, at which the content came
-	// into this store.
+	history  *history  // nil if disabled
+	rollback *rollback // nil outside Begin and Commit or Rollback
+	touched  *touched  // nil unless enabled by TrackTouched
+	// expiredKeys is the number of keys that have expired since startRevision, the revision at which the content was
+	// loaded into this store.
 	ended, born uint64
-	commands    uint64 // see NoteCommand
-	// pinned is the bytes of chunks that were freed while a snapshot could
-	// still look into them.
+	commands    uint64 // see CountCommand
+	// pinned is the size of the freed chunks that an open snapshot may still reference.
 	pinned int64
-	// collections is how many keys there are of each kind that is none of strings.
+	// collections is the number of keys of each non-string kind.
 	collections [kinds]int
 	databases   databases
 	slots       slotCounts
 	apart       apart
 	splits      int      // see Split
 	scratch     []byte   // for Put
-	rooms       [][]byte // for Room
+	rooms       [][]byte // pool for GetBuffer
 	short       []byte   // for appendShort
 }
 
-// New returns an empty store. The seed keys the hash function, so that clients
-// who do not know it cannot make keys that collide; all replicas of a partition
-// must have the same, since it decides the order of scans.
+// New returns an empty store. The seed keys the hash function, so that clients who do not know it cannot craft
+// colliding keys. All replicas of a partition must use the same seed, because it determines the scan order.
 func New(seed uint64) *Store {
 	return &Store{index: newIndex(), expiry: newExpiry(), seed: seed, apart: apart{own: ring.AllSlots}}
 }
 
-// Get returns what a key holds, expired or not, and whether the key is there.
-// It needs the lock for reading.
+// Get returns a key's item, even if it has expired, and whether the key exists. The caller must hold the read lock.
 func (s *Store) Get(key []byte) (Item, bool) {
 	_, _, r := s.find(key, wyhash.Sum64(key, s.seed))
 	if r == nil {
@@ -100,20 +95,19 @@ func (s *Store) Get(key []byte) (Item, bool) {
 	return r.item(), true
 }
 
-// Set makes key hold value until expireAt (milliseconds since the Unix epoch, 0
-// for ever; never negative) and gives it a new version. Key and value are copied;
-// the value may be one that Get returned. It needs the lock for writing.
+// Set stores a string and gives the key a new version. expireAt is in Unix milliseconds, or 0 for no expiry, and must
+// not be negative. The key and value are copied; the value may be one that Get returned. The caller must hold the write
+// lock.
 func (s *Store) Set(key, value []byte, expireAt int64) {
 	s.revision++
 	s.noteChange(ChangeSet, String, key, value, expireAt)
 	s.set(key, value, String, expireAt, s.revision, false)
 }
 
-// Delete removes a key and tells whether it was there. It needs the lock for
-// writing.
+// Delete removes a key and reports whether it existed. The caller must hold the write lock.
 func (s *Store) Delete(key []byte) bool { return s.take(key, ChangeDelete, false) }
 
-// Expire is Delete for a key whose time is over: it differs for readers of Changes.
+// Expire is like Delete, but records the change as an expiry.
 func (s *Store) Expire(key []byte) bool {
 	if !s.take(key, ChangeExpire, false) {
 		return false
@@ -122,7 +116,7 @@ func (s *Store) Expire(key []byte) bool {
 	return true
 }
 
-// take removes a key. Its trees stay if it moved.
+// deleteKey removes a key. If moved is set, its trees are not freed.
 func (s *Store) take(key []byte, kind ChangeKind, moved bool) bool {
 	hash := wyhash.Sum64(key, s.seed)
 	n, i, r := s.find(key, hash)
@@ -135,7 +129,7 @@ func (s *Store) take(key []byte, kind ChangeKind, moved bool) bool {
 	return true
 }
 
-// remove takes the record of a key out of the index. Its trees stay if it moved.
+// remove removes a key's record from the index. If moved is set, its trees are not freed.
 func (s *Store) remove(n uint32, i int, r record, hash uint64, moved bool) {
 	if s.rollback != nil {
 		s.rollback.noteGone(&s.gone)
@@ -162,7 +156,7 @@ func (s *Store) remove(n uint32, i int, r record, hash uint64, moved bool) {
 	s.tidy(size)
 }
 
-// tidy does a piece of the work that changes leave behind, as fits one of so many bytes.
+// amortizeCleanup does an amount of compaction and reclamation proportional to a write of the given size.
 func (s *Store) tidy(written int) {
 	if s.arena.groups.fit(s.Len(), s.arena.live) {
 		s.compact.notBefore = 0
@@ -173,10 +167,10 @@ func (s *Store) tidy(written int) {
 	}
 }
 
-// Clear removes all keys; the memory of answers, the users and the annex stay. It needs the lock for writing.
+// Clear removes all keys, but keeps the idempotency records, users and metadata. The caller must hold the write lock.
 func (s *Store) Clear() { s.clear(nil) }
 
-// clear is Clear, and tells readers of Changes what it is about; nil: all keys.
+// clear implements Clear. anchor identifies the cleared database in the history; nil means all keys.
 func (s *Store) clear(of []byte) {
 	if s.rollback != nil {
 		s.rollback.noteClear(s)
@@ -196,36 +190,32 @@ func (s *Store) clear(of []byte) {
 	s.slots, s.apart = slotCounts{}, apart{own: s.apart.own}
 }
 
-// Len returns the number of keys, expired ones included. It needs the lock for
-// reading.
+// Len returns the number of keys, including expired ones. The caller must hold the read lock.
 func (s *Store) Len() int { return s.index.count - s.apart.keys }
 
-// Bytes returns the bytes of all records, keys, values and 16 to 31 bytes for
-// each, and of the elements beside them. It needs the lock for reading.
+// Bytes returns the size of all live data: keys, values, 16 to 31 bytes of overhead per record, and tree nodes. The
+// caller must hold the read lock.
 func (s *Store) Bytes() int64 { return max(0, s.arena.live+s.nodes.used-s.apart.bytes) }
 
-// ItemBytes returns the bytes that a key and what it holds take: the record and its
-// entry in the index.
+// ItemBytes returns the size of a key's record and index entry.
 func ItemBytes(key []byte, it Item) int {
 	return recordSize(len(key), len(it.Value), it.ExpireAt != 0) + 8
 }
 
-// MemoryBytes returns the bytes that the store holds from the process: records,
-// dead records, free room, index, answers, history, and what snapshots keep alive. It
-// needs the lock for reading.
+// MemoryBytes returns the total memory that the store uses: live and dead records, unused capacity, the index,
+// idempotency records, the history, and memory pinned by snapshots. The caller must hold the read lock.
 func (s *Store) MemoryBytes() int64 {
 	return max(0, s.arena.held+s.nodes.bytes()-s.apart.bytes) + s.pinned + s.index.copied + s.index.bytes() + int64(cap(s.arena.chunks))*48 +
 		s.answers.memory() + s.history.held() + int64(len(s.users.document)) + s.annex.bytes + s.slots.memory()
 }
 
-// Revision returns a number that every Set, every Delete of a present key and
-// every Clear raises by one. It needs the lock for reading.
+// Revision returns a counter that is incremented by every Set, every Delete of an existing key, and every Clear. The
+// caller must hold the read lock.
 func (s *Store) Revision() uint64 { return s.revision }
 
-// Hash returns a number that is equal for two stores with the same revision, the
-// same keys, values, expiry times and versions, the same memory of deleted keys and of
-// answers, the same users and the same annex, however they came about, and almost surely differs
-// otherwise. It looks at everything, and needs the lock for reading.
+// Hash returns a hash of the replicated state: the revision, keys, values, expiry times, versions, tombstone summary,
+// idempotency records, users and metadata. It is equal for stores with the same state, however they reached it, and
+// almost certainly differs otherwise. It reads the whole store. The caller must hold the read lock.
 func (s *Store) Hash() uint64 {
 	const keySeed, valueSeed = 0x72696e676b76, 0x6b76
 	sum := wyhash.Mix(s.revision^wyhash.K0, wyhash.K1) + s.answers.hash() + s.users.hash() + s.annex.hash()
@@ -247,7 +237,7 @@ func (s *Store) Hash() uint64 {
 	return sum
 }
 
-// hashValue hashes a value, whichever nodes its elements are in.
+// hashValue hashes a value independently of how its elements are divided into nodes.
 func (s *Store) hashValue(it Item, seed uint64) uint64 {
 	if it.Kind == String {
 		return wyhash.Sum64(it.Value, seed)
@@ -264,7 +254,7 @@ func (s *Store) hashValue(it Item, seed uint64) uint64 {
 	return wyhash.Mix(h^wyhash.K2, wyhash.Sum64(c.Packed, seed)^wyhash.K3)
 }
 
-// find returns the record of a key and its place in the index, or nil.
+// find returns a key's segment, slot and record. The record is nil if the key does not exist.
 func (s *Store) find(key []byte, hash uint64) (n uint32, i int, r record) {
 	tag := tagOf(hash)
 	n = s.index.segmentOf(tag)
@@ -283,7 +273,8 @@ func (s *Store) find(key []byte, hash uint64) (n uint32, i int, r record) {
 	}
 }
 
-// set writes a record and returns it. kept: its trees are those that the key had.
+// set writes a record and returns it. keepTrees means that the value references the key's existing trees, which must
+// not be freed.
 func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64, kept bool) record {
 	if len(key) > maxKeyBytes || len(value) > maxValueBytes {
 		panic("store: a key or a value is too long")
@@ -359,7 +350,7 @@ func (s *Store) overwrite(l location, r record, key, value []byte, kind Kind, ex
 	}
 }
 
-// noteCollection takes note of a record that was or becomes one of a collection.
+// updateCollectionCounts accounts for a write whose old or new value is a collection.
 func (s *Store) noteCollection(old record, kind Kind, kept bool) {
 	if old != nil && old.kind() != String {
 		s.collections[old.kind()]--
@@ -372,7 +363,7 @@ func (s *Store) noteCollection(old record, kind Kind, kept bool) {
 	}
 }
 
-// release gives up a record, and its chunk if that was the last one in it.
+// release frees a record, and its chunk if no live record remains in it.
 func (s *Store) release(l location, r record) {
 	if s.arena.release(l, r) {
 		s.freeChunk(l.chunk())
@@ -387,7 +378,7 @@ func (s *Store) freeChunk(n uint32) {
 	(*treeNodes)(s).leave(epoch, s.arena.free(n))
 }
 
-// isPinned tells whether a snapshot or another store may look into a chunk.
+// isPinned reports whether a snapshot or another store may reference a chunk.
 func (s *Store) isPinned(n uint32) bool {
 	return s.index.isShared(s.arena.chunks[n].epoch)
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wyhash"
 )
 
-// The order of scans is part of cursors that clients hold, and must be the same on
-// nodes of different versions.
+// The hash determines the scan order, which the cursors held by clients depend on, so it must be the same in all
+// versions.
 func TestTheHashFunctionNeverChanges(t *testing.T) {
 	for key, want := range map[string]uint64{
 		"": 0x72014e4eed7eeb7d, "a": 0x9bbea1d24169a57d, "abcd": 0x26562d45a711ea31, "0123456789abcdef": 0xbc6f27e45840a0a8,
@@ -86,7 +86,7 @@ func TestScanOrderIsTheSameOnAllReplicas(t *testing.T) {
 		b.Delete(fmt.Appendf(nil, "k%d", i))
 	}
 	require.ElementsMatch(t, order(a), order(b))
-	// Inside a segment the order is that of its slots, so cursors are compared.
+	// Keys within a segment are in slot order, so compare cursors instead.
 	for _, count := range []int{1, 100} {
 		next := a.Scan(0, count, func([]byte, Item) bool { return true })
 		seen := map[string]bool{}
@@ -204,7 +204,7 @@ func TestValuesMayComeFromTheStoreItself(t *testing.T) {
 	s := New(1)
 	s.Set([]byte("a"), []byte("value"), 0)
 	it, _ := s.Get([]byte("a"))
-	s.Set([]byte("a"), it.Value, 99) // another layout, so a new record
+	s.Set([]byte("a"), it.Value, 99) // a different layout, so a new record
 	it, _ = s.Get([]byte("a"))
 	s.Set([]byte("a"), it.Value, 100) // in place
 	it, _ = s.Get([]byte("a"))
@@ -214,14 +214,14 @@ func TestValuesMayComeFromTheStoreItself(t *testing.T) {
 }
 
 func TestKeysMadeToCollideOnlySlowThingsDown(t *testing.T) {
-	// The entries of keys that share all 27 bits of the tag.
+	// Entries of keys that share all 27 bits of the tag.
 	x := newIndex()
 	for i := range 5000 {
 		x.insert(makeEntry(1<<26|5, makeLocation(1, 8*i), false))
 	}
 	require.Equal(t, 5000, x.count)
 	require.LessOrEqual(t, len(x.directory), 1024)
-	// And keys that share the first 15 bits.
+	// Entries of keys that share the first 15 bits.
 	x = newIndex()
 	for i := range 5000 {
 		x.insert(makeEntry(uint32(i), makeLocation(1, 0), false))
@@ -287,7 +287,7 @@ func TestRestoreRefusesEveryDamage(t *testing.T) {
 	}
 	check(append(bytes.Clone(good), 0), "one byte more")
 
-	// Damage under a good checksum.
+	// Invalid content with a valid checksum.
 	seal := func(b []byte) []byte {
 		b = b[:len(b)-4]
 		return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
@@ -345,7 +345,7 @@ func FuzzRestore(f *testing.F) {
 	s.Remember(RequestID{1}, Fingerprint{2}, []byte("answer"), 9, 1)
 	f.Add(snapshotBytes(f, s))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		// Most inputs would only test the checksum, so it is made right.
+		// Fix the checksum, or most inputs would test nothing else.
 		if len(b) > 4 {
 			b = binary.LittleEndian.AppendUint32(b[:len(b)-4:len(b)-4], crc32.Checksum(b[:len(b)-4], castagnoli))
 		}

@@ -2,36 +2,35 @@ package store
 
 import "slices"
 
-// Touched is a key that a command has changed, as it was before.
+// Touched describes a key that a command modified, and its previous state.
 type Touched struct {
 	Key []byte
-	// Was tells whether the key was there, and Expires when it would have ceased to exist, in
-	// milliseconds since the Unix epoch; 0: never.
+	// Existed is true if the key existed. Expires is its previous expiry time in Unix milliseconds, or 0 for none.
 	Was     bool
 	Expires int64
-	// Length is that of the string that it held.
+	// Length is the length of the previous value, if that was a string.
 	Length int
-	// Stream is the record of the stream that it held.
+	// Stream is the previous record value, if that was a stream.
 	Stream []byte
-	// Kind is what the last change did.
+	// Kind is the kind of the last change.
 	Kind ChangeKind
 }
 
-// touched are the keys that changed since somebody asked, in the order of their first changes.
+// touched holds the keys modified since the last TakeTouched, in order of first modification.
 type touched struct {
 	keys  []Touched
 	place map[string]int
 }
 
-// Record makes the store note which keys change, or ends that. It needs the lock for writing.
+// TrackTouched enables or disables the tracking of modified keys. The caller must hold the write lock.
 func (s *Store) Record(on bool) {
 	if s.touched = nil; on {
 		s.touched = &touched{place: map[string]int{}}
 	}
 }
 
-// TakeTouched returns the keys that changed since Record or since the last call. Clear touches none.
-// It needs the lock for writing.
+// TakeTouched returns the keys modified since TrackTouched or the previous call. Keys removed by Clear are not
+// included. The caller must hold the write lock.
 func (s *Store) TakeTouched() []Touched {
 	t := s.touched
 	if t == nil || len(t.keys) == 0 {
@@ -43,7 +42,7 @@ func (s *Store) TakeTouched() []Touched {
 	return keys
 }
 
-// touch notes a change that is about to be made.
+// touch records a change that is about to be made.
 func (s *Store) touch(kind ChangeKind, key []byte) {
 	t := s.touched
 	if kind == ChangeClear {

@@ -1,6 +1,6 @@
 package store
 
-// Usage separates the memory that a store needs from the memory that it will give back.
+// Usage separates the memory that a store needs from the memory that it can free.
 type Usage struct {
 	// Data is about the size of a snapshot, and almost the same on all replicas with the same content.
 	Data int64
@@ -8,8 +8,8 @@ type Usage struct {
 	Live int64
 	// Garbage is the memory of dead records, and the memory that only snapshots use.
 	Garbage int64
-	// Due is a lower bound, in milliseconds since the Unix epoch, of when Live next shrinks without a write: something
-	// expires, or a deleted collection is freed. It is math.MaxInt64 for never. Only calls of Expired raise the bound.
+	// NextShrink is a lower bound, in Unix milliseconds, on when Live next shrinks without a write, because a key
+	// expires or a deleted collection is freed. It is math.MaxInt64 for never. Only calls to Expired raise the bound.
 	Due int64
 	// Estimated is set after a split, while Data and Live are only this store's presumed share of what both halves hold.
 	Estimated bool
@@ -17,11 +17,11 @@ type Usage struct {
 	Frozen bool
 	// Compactable is set while Compact has work to do.
 	Compactable bool
-	// Divisor is what LimitGarbage has set.
+	// Divisor is the value set by LimitGarbage.
 	Divisor int
 }
 
-// Usage returns the store's memory use. It needs the lock for reading.
+// Usage returns the store's memory usage. The caller must hold the read lock.
 func (s *Store) Usage() Usage {
 	u := Usage{
 		Data:        s.Bytes() + 8*int64(s.Len()) + s.annex.bytes,

@@ -7,25 +7,24 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wyhash"
 )
 
-// MaxUsersBytes is the longest document of users that a store takes.
+// MaxUsersBytes is the maximum size of the encoded user list.
 const MaxUsersBytes = 1 << 20
 
-// users is the document that says who may use the cluster. It is part of the state of one
-// partition and none of its keys: nothing that counts, lists, follows or deletes keys meets
-// it, and it raises no revision but its own. What it says is not the store's business.
+// users is the cluster's encoded user list. It is part of one partition's replicated state but is not a key. Operations
+// that count, list, watch or delete keys do not see it, and it has its own revision. The store does not interpret it.
 type users struct {
-	revision uint64 // 0: there is none
-	document []byte // replaced as a whole, never changed
+	revision uint64 // 0 if there is no user list
+	document []byte // immutable; replaced as a whole
 }
 
-// Users returns the document of users and its revision; 0 if there is none. The document
-// may be kept, and must not be changed. It needs the lock for reading.
+// Users returns the encoded user list and its revision, which is 0 if there is none. The list may be retained but must
+// not be modified. The caller must hold the read lock.
 func (s *Store) Users() (revision uint64, document []byte) {
 	return s.users.revision, s.users.document
 }
 
-// SetUsers replaces the document of users by a copy of another one, of a revision above 0
-// and with up to MaxUsersBytes. It needs the lock for writing.
+// SetUsers replaces the user list with a copy of document, which must not exceed MaxUsersBytes. The revision must be
+// positive. The caller must hold the write lock.
 func (s *Store) SetUsers(revision uint64, document []byte) {
 	if revision == 0 || len(document) > MaxUsersBytes {
 		panic("store: user list has no revision or is too large")
@@ -41,7 +40,7 @@ func (u *users) hash() uint64 {
 	return wyhash.Mix(u.revision^wyhash.K0, wyhash.Sum64(u.document, seed)^wyhash.K1)
 }
 
-// encode returns what a snapshot has of the document; see there.
+// encode returns the users section of a snapshot (see snapshot.go).
 func (u *users) encode() []byte {
 	b := binary.LittleEndian.AppendUint64(make([]byte, 0, usersHeader+len(u.document)), u.revision)
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(u.document)))

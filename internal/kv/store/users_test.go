@@ -14,8 +14,7 @@ func requireUsers(t *testing.T, s *Store, revision uint64, document string) {
 	require.Equal(t, document, string(b))
 }
 
-// TestUsersAreStateButNoKey: what is done to all keys leaves them, and what looks at keys does
-// not see them.
+// TestUsersAreStateButNotKeys checks that the user list survives Clear and is invisible to key operations.
 func TestUsersAreStateButNoKey(t *testing.T) {
 	s := New(1)
 	s.KeepHistory(1 << 10)
@@ -42,7 +41,7 @@ func TestUsersAreStateButNoKey(t *testing.T) {
 	require.Equal(t, s.Hash(), again.Hash())
 }
 
-// TestSnapshotsHaveTheEarliestFormatThatHoldsThem, so that earlier builds read them.
+// TestSnapshotUsesOldestSufficientFormat checks that snapshots remain readable by older versions whenever possible.
 func TestSnapshotsHaveTheEarliestFormatThatHoldsThem(t *testing.T) {
 	s := New(1)
 	requireFormat := func(want uint32) {

@@ -8,33 +8,33 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// Call is a command of a client on its way: command.Call.Witness.
+// Call tracks a client's command in flight. It observes the revisions at which the command executes.
 type Call struct {
 	client     *Client
 	reads      []read
 	changes    []read // keys that it may change
 	clears     bool   // it deletes all keys
 	writes     bool
-	undeclared *undeclared // nil: it reads only keys that it names
+	undeclared *undeclared // nil if it reads only declared keys
 
 	mu   sync.Mutex
 	seen []seen // by partition; guarded by mu
 }
 
-// read is a key that a call reads or changes, as it is stored, and the partition that had it when the call began.
+// trackedKey is the stored name of a key that a call reads or changes, and its partition when the call started.
 type read struct {
 	key       string
 	partition uint32
 }
 
-// seen are the revisions that a call met in a partition.
+// partitionRevisions are the revisions that a call observed in one partition.
 type seen struct {
 	partition uint32
 	command.Revisions
 }
 
-// Begin remembers what a command is about to read. It may write, too. What it returns must hear of the
-// command's execution, and of its end.
+// Begin registers the keys that a command is about to read, and whether it also writes. The caller must report the
+// command's execution and end to the returned Call.
 func (c *Client) Begin(reads [][]byte, writes bool) *Call {
 	if len(c.prefixes) > 0 {
 		reads = slices.DeleteFunc(reads, func(key []byte) bool { return !c.wants(key) })
@@ -53,7 +53,7 @@ func (c *Client) Begin(reads [][]byte, writes bool) *Call {
 	return call
 }
 
-// remember notes that the call is about to read a key. The tracker's lock is held.
+// remember registers a pending read of key. The tracker's lock must be held.
 func (call *Call) remember(key []byte) {
 	t := call.client.tracker
 	name, number := string(key), t.partitionOf(key)
@@ -66,7 +66,8 @@ func (call *Call) remember(key []byte) {
 	t.keep(p, name, readers)
 }
 
-// reader returns the readers of a key, and the index of a client among them, prepared for a new read. The caller stores them with keep.
+// reader returns the readers of a key and the index of c among them, prepared for a new read. The caller must store
+// them with setReaders.
 func (p *partition) reader(key string, c *Client) (readers []reader, n int) {
 	readers = p.keys[key]
 	if n = slices.IndexFunc(readers, func(r reader) bool { return r.client == c }); n < 0 {
@@ -78,8 +79,8 @@ func (p *partition) reader(key string, c *Client) (readers []reader, n int) {
 	return readers, n
 }
 
-// Change names keys that the command may change. If it does, the client hears of that right behind the reply, so what it keeps
-// is never older than its own writes.
+// Change registers keys that the command may change. If it does, the client receives the invalidation directly after
+// the reply, so its cache is never older than its own writes.
 func (call *Call) Change(keys [][]byte) {
 	t := call.client.tracker
 	t.mu.Lock()
@@ -89,10 +90,10 @@ func (call *Call) Change(keys [][]byte) {
 	}
 }
 
-// Clear notes that the command deletes all keys. The client hears of that right behind the reply, too.
+// Clear records that the command deletes all keys. As with Change, the invalidation directly follows the reply.
 func (call *Call) Clear() { call.clears = true }
 
-// wants tells whether a client that wants to hear of all keys with its prefixes has that one.
+// matchesPrefix reports whether a stored key matches one of the prefixes of a client in broadcast mode.
 func (c *Client) wants(stored []byte) bool {
 	key := name(string(stored))
 	return slices.ContainsFunc(c.prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
@@ -110,7 +111,7 @@ func (call *Call) Executed(partition uint32, at command.Revisions) {
 	}
 }
 
-// at returns the revisions that the call met in a partition; zeros if they are not known.
+// at returns the revisions that the call observed in a partition, or zeros if they are unknown.
 func (call *Call) at(partition uint32) command.Revisions {
 	for _, s := range call.seen {
 		if s.partition == partition {
@@ -120,8 +121,8 @@ func (call *Call) at(partition uint32) command.Revisions {
 	return command.Revisions{}
 }
 
-// End is called when the reply is on its way to the client, before anything that comes behind it. A
-// command that failed has told the client nothing.
+// End must be called after the reply has been queued for the client and before any later output. If the command failed,
+// the client has cached nothing from it.
 func (call *Call) End(failed bool) {
 	c, t := call.client, call.client.tracker
 	t.mu.Lock()
@@ -146,11 +147,11 @@ func (call *Call) End(failed bool) {
 		key := read.key
 		moved := t.partitionOf([]byte(key)) != read.partition
 		if moved && !failed {
-			c.Tell([]string{name(key)}) // the partition was split: its changes are heard elsewhere
+			c.Tell([]string{name(key)}) // the key moved to another partition in a split
 		}
 		p := t.partitions[read.partition]
 		if p == nil {
-			continue // all clients have left
+			continue // all clients have been removed
 		}
 		readers := p.keys[key]
 		n := slices.IndexFunc(readers, func(r reader) bool { return r.client == c })
@@ -169,7 +170,7 @@ func (call *Call) End(failed bool) {
 	}
 }
 
-// read notes that the client has a value, or tells it at once that this is old.
+// recordRead records that the client cached a value at revision, or invalidates it immediately if it is already stale.
 func (r *reader) read(p *partition, key string, revision uint64) {
 	c := r.client
 	isOld := r.changed > revision || r.blind && p.begun && revision < p.begin
@@ -185,7 +186,8 @@ func (r *reader) read(p *partition, key string, revision uint64) {
 	}
 }
 
-// outdate tells a client of a change that it has made itself. When that is heard from the partition, it has been told.
+// invalidateOwnWrite invalidates a key that the client itself changed. The change is not reported again when it arrives
+// from the partition.
 func (t *Tracker) outdate(p *partition, key string, c *Client, revision uint64) {
 	readers := p.keys[key]
 	n := slices.IndexFunc(readers, func(r reader) bool { return r.client == c })

@@ -1,53 +1,51 @@
-// Package tracking tells clients that cache values when these are old: the server's side of what Redis
-// calls client-side caching.
+// Package tracking implements the server side of Redis client-side caching: it sends invalidations to clients whose
+// cached values have changed.
 //
-// A client reads at any node, while the leader of the key's partition is another one, moves and dies.
-// So its node follows the changes of every partition from which one of its clients has a value. One
-// request for all of them waits at the leader, whoever that is, and is answered with the names of the
-// keys that have changed after a revision.
+// A client may read through any node, while the leader of the key's partition may be elsewhere, move or fail. The
+// client's node therefore follows the changes of every partition from which its clients have cached values. It keeps
+// one long poll per partition at the current leader, which returns the names of the keys changed after a revision.
 //
-// # What holds
+// # Guarantees
 //
-// While a client's connection is served, no value that it cached is older than Bound: a later write
-// that was acknowledged is told within that time, usually within milliseconds. It may be told that
-// keys have changed that have not. A connection that breaks is the client's own business: it has to
-// forget what it cached, and to ask now and then whether the node still answers.
+// While a client's connection is being served, no cached value is stale for longer than Bound: an acknowledged write is
+// reported within that time, usually within milliseconds. Spurious invalidations are possible. Broken connections are
+// the client's responsibility: it must flush its cache when it disconnects, and check periodically that the node still
+// responds.
 //
-// # Why
+// # Correctness
 //
-//   - The revisions of a partition are part of its replicated state, so they mean the same at each
-//     leader, and a follower that has heard all changes up to one goes on after it anywhere.
-//   - A key is remembered before the read of it leaves. The follower's position is one that the
-//     partition has reached by then, and the read is linearizable: it sees at least that. So every
-//     change that the read did not see is yet to be heard, and finds the key remembered.
-//   - A change that is heard while the read is under way may be told before the reply, and the client
-//     would cache what the reply says afterwards. So it is told again behind the reply, unless the read
-//     says that it has seen it.
-//   - Each answer proves, since it is linearizable as well, that all writes are heard that were
-//     acknowledged before the request left. If the last proof for a partition is too old, because it
-//     has no leader, because a link is cut, or because this process was stopped, the clients that have
-//     values of it are told to forget everything, and so again for what they read meanwhile. The same
-//     happens if the leader does not have the changes any more that the follower asks for.
+//   - Revisions are part of a partition's replicated state, so they mean the same on every leader,
+//     and the tracker can resume from its position after a leader change.
+//   - A key is registered before its read is sent. The partition has reached the tracker's position
+//     by then, and the read is linearizable, so it sees at least that revision. Every change that
+//     the read missed therefore arrives later, and finds the key registered.
+//   - A change that arrives during a read may be reported before the reply, which the client would
+//     then cache. It is therefore reported again after the reply, unless the read saw it.
+//   - Polls are linearizable too, so each reply proves that the tracker has seen every write that
+//     was acknowledged before the poll was sent. If a partition's last such proof is too old, because
+//     it has no leader, the network is partitioned or this process was paused, the clients with values
+//     from it are told to flush their caches, and again for anything that they read meanwhile. The
+//     same happens if the leader no longer has the changes that the tracker asks for.
 package tracking
 
 import "time"
 
-// Bound is how old a cached value can get; see the package's comment.
+// Bound is the maximum staleness of a cached value; see the package comment.
 const Bound = time.Second
 
 const (
-	// heldFor is how long a leader keeps a request when nothing changes, but for 0.1 s that it may take
-	// longer. Two of them and the pause between must be well below patience.
+	// pollWait is how long a leader holds a poll if nothing changes; it may take 0.1 s longer. Two polls plus
+	// pollInterval must stay well below syncTimeout.
 	heldFor = 150 * time.Millisecond
-	// pause is the least time from one answer to the next request. So a partition with many writes tells
-	// many at once.
+	// pollInterval is the delay between a reply with changes and the next poll, which batches the changes of a busy
+	// partition.
 	pause = 5 * time.Millisecond
-	// patience is how old the last proof can get, and lookEvery how often that is looked at. Both
-	// together are below Bound.
+	// syncTimeout is the maximum age of a partition's last successful poll, and checkInterval is how often that is
+	// checked. Their sum is below Bound.
 	patience  = 800 * time.Millisecond
 	lookEvery = 50 * time.Millisecond
-	// sweepEvery is how often those are forgotten who have left.
+	// sweepInterval is how often the entries of removed clients are deleted.
 	sweepEvery = 5 * time.Second
-	// DefaultKeys is how many keys are remembered if nobody says otherwise.
+	// DefaultKeys is the default limit on the number of tracked keys.
 	DefaultKeys = 1_000_000
 )

@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	// answerTime is how much longer than it is held a request may take: an election.
+	// replyTimeout is the time allowed for a request beyond its wait. It covers an election.
 	answerTime = 2 * time.Second
-	// retryAfter is the pause after an answer that tells nothing.
+	// retryAfter is the delay after a failed poll.
 	retryAfter = 20 * time.Millisecond
 )
 
-// follow returns a partition whose changes are heard from now on.
+// follow returns the state of a partition, and starts polling its changes if necessary.
 func (t *Tracker) follow(number uint32) *partition {
 	if p := t.partitions[number]; p != nil {
 		return p
@@ -23,7 +23,7 @@ func (t *Tracker) follow(number uint32) *partition {
 	return t.followFrom(number, t.source.Reached(number))
 }
 
-// followFrom is follow for a partition of which a revision is known; 0: none.
+// followFrom is like follow, given a revision that the partition has reached, or 0 if none is known.
 func (t *Tracker) followFrom(number uint32, reached uint64) *partition {
 	p := t.partitions[number]
 	if p == nil {
@@ -37,7 +37,7 @@ func (t *Tracker) followFrom(number uint32, reached uint64) *partition {
 	return p
 }
 
-// run asks for the changes of a partition, again and again, while somebody wants to know them.
+// run polls the changes of a partition for as long as they are needed.
 func (t *Tracker) run(p *partition) {
 	for {
 		request, needed := t.next(p)
@@ -53,7 +53,7 @@ func (t *Tracker) run(p *partition) {
 	}
 }
 
-// next makes the next request, or forgets the partition if nobody has anything of it.
+// nextRequest returns the next poll, or drops the partition if no client needs it.
 func (t *Tracker) next(p *partition) (r operations.ChangesRequest, needed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -64,7 +64,7 @@ func (t *Tracker) next(p *partition) (r operations.ChangesRequest, needed bool) 
 		delete(t.partitions, p.number)
 		return r, false
 	}
-	// There is no limit: the answer is a proof only if it has all changes, and leaders keep a few MiB.
+	// Do not limit the size: a reply proves freshness only if it is complete, and leaders keep only a few MiB.
 	r = operations.ChangesRequest{Partition: p.number, After: operations.FromNow, Names: true, Bytes: math.MaxInt32}
 	if p.begun {
 		r.After, r.Wait = p.position, heldFor
@@ -72,8 +72,7 @@ func (t *Tracker) next(p *partition) (r operations.ChangesRequest, needed bool) 
 	return r, true
 }
 
-// answered takes an answer to a request that was sent at a time, and returns how long to wait before
-// the next one.
+// handleReply processes the reply to a poll that was sent at time sent, and returns the delay before the next poll.
 func (t *Tracker) answered(p *partition, reply []byte, sent time.Duration) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -99,7 +98,7 @@ func (t *Tracker) answered(p *partition, reply []byte, sent time.Duration) time.
 	return pause
 }
 
-// beginAgain is for a partition of which changes were missed.
+// resync starts following a partition afresh after changes were missed.
 func (t *Tracker) beginAgain(p *partition) {
 	p.begun = false
 	t.lose(p, unknown)

@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// own is what a client has changed itself that does not want to hear of that. Where it did is known
-// when its write is answered, and until then a change may be its own or somebody else's.
+// ownWrites identifies the changes that a NOLOOP client made itself. A write's revisions are known only when it
+// completes; until then, a change may be the client's own or another's.
 type own struct {
-	writing int // writes that are under way
+	writing int // writes in flight
 	spans   []span
 	open    []openChange
 }
 
-// span are the revisions that a partition's state had after a call began, up to when it ended.
+// span is the range of revisions (after, until] that a call produced in a partition.
 type span struct {
 	partition    uint32
 	after, until uint64
@@ -21,7 +21,7 @@ type span struct {
 
 type openChange struct {
 	partition uint32
-	key       string // as it is stored
+	key       string // stored name
 	revision  uint64
 	heard     time.Duration
 }
@@ -30,7 +30,7 @@ func (o *own) has(partition uint32, revision uint64) bool {
 	return slices.ContainsFunc(o.spans, func(s span) bool { return s.partition == partition && s.after < revision && revision <= s.until })
 }
 
-// isOwn tells whether a client is not to be told of a change, be it only for now.
+// isOwn reports whether the invalidation for a change is suppressed or postponed because the client may have made it.
 func (c *Client) isOwn(p *partition, key string, revision uint64) bool {
 	if !c.NoLoop {
 		return false
@@ -44,12 +44,12 @@ func (c *Client) isOwn(p *partition, key string, revision uint64) bool {
 	return c.own.writing > 0
 }
 
-// wrote ends a write that changed something at some revisions.
+// endWrite records the revisions of a completed write.
 func (c *Client) wrote(calls []seen) {
 	o := &c.own
 	o.spans = slices.DeleteFunc(o.spans, func(s span) bool {
 		p := c.tracker.partitions[s.partition]
-		return p == nil || p.position >= s.until // all changes of that time were heard
+		return p == nil || p.position >= s.until // all changes in the span have arrived
 	})
 	for _, s := range calls {
 		o.spans = append(o.spans, span{s.partition, s.Before, s.After})
@@ -59,7 +59,7 @@ func (c *Client) wrote(calls []seen) {
 	}
 }
 
-// tellOpen tells of the changes that turned out to be somebody else's.
+// flushPending sends the postponed invalidations for changes that other clients made.
 func (c *Client) tellOpen() {
 	open := c.own.open
 	c.own.open = nil
@@ -70,7 +70,7 @@ func (c *Client) tellOpen() {
 	}
 }
 
-// tellOverdue does not wait any longer for a write that takes long.
+// flushOverdue sends the postponed invalidations if a slow write has delayed them for too long.
 func (c *Client) tellOverdue(now time.Duration) {
 	if open := c.own.open; len(open) > 0 && now-open[0].heard > patience/2 {
 		c.tellOpen()

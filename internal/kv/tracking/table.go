@@ -11,19 +11,18 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// partition is what is remembered of one, and how far its changes are heard. The tracker's lock guards
-// it.
+// partition holds the tracked keys of one partition and the position in its changes. It is guarded by the tracker's
+// lock.
 type partition struct {
 	number uint32
 	keys   map[string][]reader
-	// position is the revision up to which all changes are heard, and begin that from which on they
-	// are. Before begun both are not known yet.
+	// All changes from startRevision up to position have been received. Both are unknown until started is set.
 	position, begin uint64
 	begun           bool
-	// All writes are heard that were acknowledged before proven. At lost everybody was last told to forget
-	// what may be too old.
+	// All writes acknowledged before syncedAt have been received. flushedAt is when clients were last told to flush
+	// because changes may have been missed.
 	proven, lost time.Duration
-	needed       time.Duration // when somebody last had something of it
+	needed       time.Duration // when a client last needed this partition
 	recent       recentChanges
 }
 
@@ -31,23 +30,23 @@ type partition struct {
 type reader struct {
 	client *Client
 	era    uint32
-	// has: the client may have a value, which it read at revision.
+	// cached is set if the client may have a value, which it read at revision.
 	has      bool
 	revision uint64
-	// reading is how many reads are under way, and changed the newest change that was heard since the
-	// first of them began.
+	// reading is the number of reads in flight, and changed is the newest change received since the first of them
+	// started.
 	reading int
 	changed uint64
-	// blind: one of them began before it was known from which revision on changes are heard.
+	// startedEarly is set if one of those reads started before the partition's startRevision was known.
 	blind bool
 }
 
-// unknown stands for changes of which nobody knows.
+// unknown is the revision used for changes that may have been missed.
 const unknown = math.MaxUint64
 
 func (r *reader) holds() bool { return r.has && r.era == r.client.era && !r.client.left }
 
-// keep puts back those that are remembered for a key.
+// setReaders stores the readers of a key, and deletes the key if there are none.
 func (t *Tracker) keep(p *partition, key string, readers []reader) {
 	before, was := p.keys[key]
 	t.charge(key, before, readers)
@@ -63,7 +62,7 @@ func (t *Tracker) keep(p *partition, key string, readers []reader) {
 	}
 }
 
-// change has the readers of a key hear of a change, and forgets those who were told.
+// applyChange sends invalidations to the readers of a changed key, and removes those that no longer need tracking.
 func (t *Tracker) change(p *partition, key string, revision uint64) {
 	readers, there := p.keys[key]
 	if !there {
@@ -89,13 +88,13 @@ func (t *Tracker) change(p *partition, key string, revision uint64) {
 	t.keep(p, key, kept)
 }
 
-// name is how clients know a key.
+// userKey converts a stored key name to the name that clients see.
 func name(stored string) string {
 	_, n := ring.Named([]byte(stored))
 	return string(n)
 }
 
-// lose tells everybody who may have values of a partition from before a revision to forget them.
+// invalidateAll flushes the cache of every client that may hold a value of p from before revision.
 func (t *Tracker) lose(p *partition, revision uint64) {
 	now := t.now()
 	if revision == unknown {
@@ -123,11 +122,11 @@ func (t *Tracker) lose(p *partition, revision uint64) {
 	}
 }
 
-// tellPrefixes tells of changes that were made together who wants to hear of all keys that begin with something.
+// notifyPrefixes sends one atomic group of changes to the broadcast-mode clients with matching prefixes.
 func (t *Tracker) tellPrefixes(p *partition, changes []store.Change) {
 	for prefix, clients := range t.prefixes {
 		var keys []string
-		revisions := map[string]uint64{} // the last of each
+		revisions := map[string]uint64{} // latest revision of each key
 		for i := range changes {
 			_, key := ring.Named(changes[i].Key)
 			if changes[i].Kind == store.ChangeClear || !strings.HasPrefix(string(key), prefix) {
@@ -152,7 +151,7 @@ func (t *Tracker) tellPrefixes(p *partition, changes []store.Change) {
 	}
 }
 
-// take hears the changes of an answer.
+// applyChanges processes the changes in a poll reply.
 func (t *Tracker) take(p *partition, answer *operations.Changes, sent time.Duration) {
 	if !p.begun {
 		p.begun, p.begin = true, answer.Revision
@@ -177,8 +176,8 @@ func (t *Tracker) take(p *partition, answer *operations.Changes, sent time.Durat
 	p.position, p.proven = answer.Revision, sent
 }
 
-// doubt has those told who read keys at a revision before the first from which on changes are heard.
-// Of those that hear of all keys nobody knows what they read.
+// invalidateBeforeStart invalidates the keys that were read before the partition's startRevision. The reads of
+// broadcast-mode clients are unknown, so their caches are flushed.
 func (t *Tracker) doubt(p *partition) {
 	for _, clients := range t.prefixes {
 		for _, c := range clients {
@@ -202,13 +201,13 @@ func (t *Tracker) doubt(p *partition) {
 	}
 }
 
-// makeRoom has keys forgotten by all, any of them, while there are too many.
+// evict invalidates and removes arbitrary keys until the table is within its limits.
 func (t *Tracker) makeRoom() {
 	for t.isFull() && t.dropOne() {
 	}
 }
 
-// triesToDrop is how many keys are looked at for one that nobody reads just now.
+// maxEvictionTries bounds the search for a key without reads in flight.
 const triesToDrop = 16
 
 func (t *Tracker) dropOne() bool {

@@ -11,38 +11,38 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Source is the node whose clients track.
+// Source is the node that a Tracker gets changes from.
 type Source interface {
 	// Submit executes calls; see resp.Backend.
 	Submit(calls []*command.Call)
-	// Division returns which partition has which slots; nil before the node is in a cluster.
+	// Division returns the assignment of slots to partitions, or nil before the node has joined a cluster.
 	Division() *ring.Division
-	// Reached returns a revision that a partition's state has reached; 0 if that is not known.
+	// Reached returns a lower bound on a partition's revision, or 0 if none is known.
 	Reached(partition uint32) uint64
 }
 
-// Tracker remembers what the clients of a node have read. Any goroutine may call it.
+// Tracker tracks the keys that a node's clients have read. It is safe for concurrent use.
 type Tracker struct {
 	source Source
 	start  time.Time
-	budget *budget.Budget // nil: the table is not charged
+	budget *budget.Budget // nil if the table is not charged
 
 	mu         sync.Mutex
 	clients    map[*Client]struct{}
-	prefixes   map[string][]*Client // of those that want to hear of all keys with a prefix
+	prefixes   map[string][]*Client // clients in broadcast mode
 	partitions map[uint32]*partition
-	keys       int // remembered in all partitions
-	most       int // 0: any number
+	keys       int // tracked keys in all partitions
+	most       int // 0 means no limit
 	scripts    int // running calls that may read undeclared keys
 	left       bool
 	sweptAt    time.Duration
-	looks      bool // the goroutine runs that looks after the proofs
+	looks      bool // checkLoop is running
 	division   *ring.Division
-	owners     *[ring.Slots]uint16 // of that
-	followed   int                 // how many partitions there were at the last look
+	owners     *[ring.Slots]uint16 // partition of each slot in division
+	followed   int                 // number of partitions at the last check
 }
 
-// New makes a tracker. It does nothing while it has no clients.
+// New returns a Tracker, which is idle while it has no clients.
 func New(source Source) *Tracker {
 	return &Tracker{
 		source: source, start: time.Now(), most: DefaultKeys,
@@ -50,18 +50,19 @@ func New(source Source) *Tracker {
 	}
 }
 
-// now is the time on the monotonic clock.
+// now returns the monotonic time since the tracker was created.
 func (t *Tracker) now() time.Duration { return time.Since(t.start) }
 
-// Options of a client.
+// Options configures a Client.
 type Options struct {
-	// NoLoop: not of the changes that it makes itself.
+	// NoLoop suppresses invalidations for the client's own writes.
 	NoLoop bool
-	// Tell tells it to forget keys; nil: all. It comes on any goroutine and must not block.
+	// Invalidate tells the client to drop keys from its cache, or all keys if keys is nil. It may be called on any
+	// goroutine and must not block.
 	Tell func(keys []string)
 }
 
-// Client is a connection that tracks.
+// Client is a connection with tracking enabled.
 type Client struct {
 	tracker *Tracker
 	Options
@@ -69,15 +70,15 @@ type Client struct {
 	// Guarded by the tracker's lock.
 
 	left     bool
-	prefixes []string          // it hears of all keys that begin so, and what it reads is not remembered
-	since    map[uint32]uint64 // revisions of partitions up to which changes are none of its business
-	era      uint32            // raised when it forgets all: what was remembered before counts no more
-	cleared  time.Duration     // when that was
-	owed     bool              // it has to do so once more
+	prefixes []string          // broadcast mode: all matching keys are reported, and reads are not kept
+	since    map[uint32]uint64 // per partition, changes up to this revision predate the subscription
+	era      uint32            // incremented by each flush, which obsoletes earlier table entries
+	cleared  time.Duration     // time of the last flush
+	owed     bool              // a rate-limited flush is pending
 	own      own
 }
 
-// Add makes somebody a client of the tracker.
+// Add registers a new client.
 func (t *Tracker) Add(o Options) *Client {
 	c := &Client{tracker: t, Options: o, cleared: -Bound}
 	t.mu.Lock()
@@ -90,8 +91,8 @@ func (t *Tracker) Add(o Options) *Client {
 	return c
 }
 
-// Listen has a client hear of all keys that begin with one of the prefixes from now on, and of those
-// that it had before, if there were any. It waits for the leaders of all partitions, for a moment.
+// Listen puts the client in broadcast mode for the given prefixes, which replace any earlier ones. It blocks briefly to
+// get the current revision from each partition's leader.
 func (c *Client) Listen(prefixes []string) {
 	t := c.tracker
 	now := &Call{}
@@ -105,7 +106,7 @@ func (c *Client) Listen(prefixes []string) {
 	if c.left {
 		return
 	}
-	// Some may not have answered. Then it hears of changes that were made before.
+	// For partitions that did not reply, the client may also be notified of earlier changes.
 	if d := t.source.Division(); d != nil {
 		for _, p := range d.InOrder() {
 			t.followFrom(p, now.at(p).After)
@@ -120,7 +121,7 @@ func (c *Client) Listen(prefixes []string) {
 	c.hear(prefixes)
 }
 
-// hear changes of which keys a client hears.
+// setPrefixes replaces the client's broadcast prefixes.
 func (c *Client) hear(prefixes []string) {
 	t := c.tracker
 	for _, prefix := range c.prefixes {
@@ -135,14 +136,14 @@ func (c *Client) hear(prefixes []string) {
 	}
 }
 
-// Change gives a client other options. What it has read stays remembered.
+// SetOptions replaces the client's options. Keys that it has read stay tracked.
 func (c *Client) Change(o Options) {
 	c.tracker.mu.Lock()
 	defer c.tracker.mu.Unlock()
 	c.Options = o
 }
 
-// Remove ends the tracking.
+// Remove stops tracking for the client.
 func (c *Client) Remove() {
 	t := c.tracker
 	t.mu.Lock()
@@ -150,14 +151,14 @@ func (c *Client) Remove() {
 	c.left, t.left = true, true
 	delete(t.clients, c)
 	c.hear(nil)
-	c.Options = Options{Tell: func([]string) {}} // calls may be under way yet
+	c.Options = Options{Tell: func([]string) {}} // calls may still be in flight
 	if len(t.clients) == 0 {
 		t.sweep()
 	}
 }
 
-// forgetAll tells a client to forget everything, at once or soon: when all keys are deleted each
-// partition says so.
+// requestFlush tells the client to flush its cache, now or at a later check. Flushes are rate-limited because deleting
+// all keys triggers one per partition.
 func (c *Client) forgetAll(now time.Duration) {
 	if c.owed = now-c.cleared < lookEvery; !c.owed {
 		c.forgetNow(now)
@@ -170,7 +171,7 @@ func (c *Client) forgetNow(now time.Duration) {
 	c.Tell(nil)
 }
 
-// SetMost changes how many keys are remembered; 0: any number.
+// SetMaxKeys sets the limit on tracked keys; 0 means no limit.
 func (t *Tracker) SetMost(keys int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -178,10 +179,10 @@ func (t *Tracker) SetMost(keys int) {
 	t.makeRoom()
 }
 
-// Counts are what there is to say about a tracker.
+// Counts holds a tracker's statistics.
 type Counts struct{ Clients, Keys, Items, Prefixes, Most int }
 
-// Counts returns how much is remembered: items are pairs of a key and a client.
+// Counts returns the current statistics. An item is a pair of a key and a client.
 func (t *Tracker) Counts() Counts {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -194,7 +195,7 @@ func (t *Tracker) Counts() Counts {
 	return c
 }
 
-// look sees to it that nobody keeps what may be too old. It ends with the last client.
+// checkLoop periodically flushes caches that may be stale. It exits when the last client is removed.
 func (t *Tracker) look() {
 	ticker := time.NewTicker(lookEvery)
 	defer ticker.Stop()
@@ -228,7 +229,7 @@ func (t *Tracker) lookOnce() bool {
 	return t.looks
 }
 
-// sweep forgets what those have read who have left.
+// sweep deletes the table entries of removed clients.
 func (t *Tracker) sweep() {
 	t.left, t.sweptAt = false, t.now()
 	for _, p := range t.partitions {
@@ -249,7 +250,7 @@ func (t *Tracker) partitionOf(key []byte) uint32 {
 	return uint32(t.owners[ring.Slot(key)])
 }
 
-// noteSplits has clients forget everything when a partition was split: what they have of it changes elsewhere now.
+// checkSplits flushes all caches after a split, because some cached keys now change in another partition.
 func (t *Tracker) noteSplits(now time.Duration) {
 	d := t.source.Division()
 	if d == nil || d.Partitions() == t.followed {

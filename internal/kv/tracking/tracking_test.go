@@ -17,18 +17,18 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tracking"
 )
 
-// world is a cluster of one partition, some clients of which write, while others cache what they read.
-// What they do to each other takes time, which a test chooses.
+// fakeCluster is a single-partition cluster in which some clients write while others cache what they read. Requests
+// have random delays.
 type world struct {
 	mu      sync.Mutex
-	context *command.Context // guarded by mu, as is all that follows
+	context *command.Context // this and the following fields are guarded by mu
 	random  *rand.Rand
 	changed chan struct{} // closed by the next write
-	cut     bool          // nobody answers who asks for changes
+	cut     bool          // polls for changes time out
 	values  map[string]int
 	acked   map[string][]ack
 
-	split atomic.Bool // into two partitions
+	split atomic.Bool // report two partitions
 }
 
 type ack struct {
@@ -45,7 +45,7 @@ func newWorld(seed uint64) *world {
 	return w
 }
 
-// pass lets time pass: up to most.
+// sleep sleeps for a random duration below limit.
 func (w *world) pass(most time.Duration) {
 	w.mu.Lock()
 	d := time.Duration(w.random.Int64N(int64(most)))
@@ -53,7 +53,7 @@ func (w *world) pass(most time.Duration) {
 	time.Sleep(d)
 }
 
-// chance is true but for one in n times.
+// chance returns false once in n calls on average.
 func (w *world) chance(n int) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -69,12 +69,12 @@ func (w *world) Division() *ring.Division {
 
 var oneDivision, twoParts = ring.Divide(1, nil), ring.Divide(2, nil)
 
-// unchanged are the revisions of a read.
+// unchanged returns the revisions of a read.
 func unchanged(revision uint64) command.Revisions {
 	return command.Revisions{Before: revision, Seen: revision, After: revision}
 }
 
-// Reached implements tracking.Source as a node does whose copy is behind, or that has none.
+// Reached implements tracking.Source like a node whose replica lags or is missing.
 func (w *world) Reached(uint32) uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -84,7 +84,7 @@ func (w *world) Reached(uint32) uint64 {
 	return w.context.Store.Revision() - uint64(w.random.Int64N(int64(min(w.context.Store.Revision(), 5))+1))
 }
 
-// Submit implements tracking.Source. Only changes are asked for.
+// Submit implements tracking.Source for the tracker's own requests.
 func (w *world) Submit(calls []*command.Call) {
 	for _, c := range calls {
 		go func() {
@@ -139,7 +139,7 @@ func (w *world) write(t *testing.T, key string) {
 	w.changed = make(chan struct{})
 }
 
-// cache is a client that does what it is told.
+// cache is a client-side cache that obeys invalidations.
 type cache struct {
 	world  *world
 	client *tracking.Client
@@ -161,7 +161,7 @@ func (c *cache) forget(keys []string) {
 	}
 }
 
-// read reads a key, unless the cache has it.
+// read reads a key, unless it is cached.
 func (c *cache) read(key string) {
 	c.mu.Lock()
 	_, cached := c.values[key]
@@ -174,7 +174,7 @@ func (c *cache) read(key string) {
 	w.pass(30 * time.Millisecond)
 	w.mu.Lock()
 	value, revision := w.values[key], w.context.Store.Revision()
-	knows := w.random.IntN(4) > 0 // builds of before do not say it
+	knows := w.random.IntN(4) > 0 // older versions do not report the revision
 	w.mu.Unlock()
 	if knows {
 		call.Executed(0, unchanged(revision))
@@ -186,7 +186,7 @@ func (c *cache) read(key string) {
 	call.End(false)
 }
 
-// tooOld returns a key of which the cache has a value that is older than the bound.
+// staleValue describes a cached value that has been stale for longer than the bound, or returns "".
 func (c *cache) tooOld() string {
 	c.world.mu.Lock()
 	defer c.world.mu.Unlock()
@@ -241,11 +241,11 @@ func cacheInATurbulentWorld(t *testing.T, seed uint64) {
 		}
 		caches = append(caches, c)
 		repeat(40*time.Millisecond, func() { c.read(key()) })
-		repeat(40*time.Millisecond, func() { c.read(key()) }) // two at once
+		repeat(40*time.Millisecond, func() { c.read(key()) }) // two concurrent readers
 		repeat(10*time.Millisecond, func() { require.Empty(t, c.tooOld()) })
 	}
 	repeat(time.Second, func() {
-		for k := key(); w.chance(4); w.pass(100 * time.Millisecond) { // while others read it anew
+		for k := key(); w.chance(4); w.pass(100 * time.Millisecond) { // while readers cache it again
 			w.write(t, k)
 		}
 	})
@@ -255,7 +255,7 @@ func cacheInATurbulentWorld(t *testing.T, seed uint64) {
 		w.mu.Unlock()
 	})
 	if seed%2 == 0 {
-		repeat(20*time.Second, func() { // more than the history keeps
+		repeat(20*time.Second, func() { // overflow the change history
 			for i := range 2000 {
 				w.write(t, fmt.Sprintf("%60d", i))
 			}
@@ -267,10 +267,10 @@ func cacheInATurbulentWorld(t *testing.T, seed uint64) {
 		c.client.Remove()
 	}
 	require.Zero(t, tracker.Counts().Keys)
-	time.Sleep(time.Minute) // whoever follows changes sees that nobody needs them any more
+	time.Sleep(time.Minute) // let the polling goroutines exit
 }
 
-// still is a cache in a world in which nobody is cut off.
+// withCache runs test with one cache on a healthy cluster.
 func still(t *testing.T, o tracking.Options, test func(*world, *tracking.Tracker, *cache)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1)
@@ -288,7 +288,7 @@ func still(t *testing.T, o tracking.Options, test func(*world, *tracking.Tracker
 func TestWhoReadsIsToldOncePerChangeAndNotWithoutOne(t *testing.T) {
 	still(t, tracking.Options{}, func(w *world, _ *tracking.Tracker, c *cache) {
 		for n := range 20 {
-			for c.read("a"); c.told > n; { // it may be in doubt until the first answer is there
+			for c.read("a"); c.told > n; { // its state is uncertain until the first poll returns
 				t.Fatal("nothing has changed since the read")
 			}
 			time.Sleep(3 * time.Second)
@@ -308,7 +308,7 @@ func TestWritesAreToldOneByOne(t *testing.T) {
 	still(t, tracking.Options{}, func(w *world, _ *tracking.Tracker, c *cache) {
 		c.client.Listen([]string{""})
 		time.Sleep(100 * time.Millisecond)
-		for _, key := range []string{"a", "b", "c"} { // all come with one answer
+		for _, key := range []string{"a", "b", "c"} { // all arrive in one poll reply
 			w.write(t, key)
 		}
 		time.Sleep(100 * time.Millisecond)
@@ -318,7 +318,7 @@ func TestWritesAreToldOneByOne(t *testing.T) {
 
 func TestWhoHasLeftIsToldNothing(t *testing.T) {
 	still(t, tracking.Options{}, func(w *world, tracker *tracking.Tracker, c *cache) {
-		other := tracker.Add(tracking.Options{Tell: c.forget}) // so that the partition is followed further
+		other := tracker.Add(tracking.Options{Tell: c.forget}) // keeps the partition followed
 		c.read("a")
 		call := c.client.Begin([][]byte{[]byte("a")}, false)
 		c.client.Remove()
@@ -332,7 +332,7 @@ func TestWhoHasLeftIsToldNothing(t *testing.T) {
 	})
 }
 
-// TestWhatIsReadWhileItsPartitionIsSplitIsNotKept: nobody hears of its changes where it was.
+// A key that moves in a split must be invalidated, because its old partition no longer reports its changes.
 func TestWhatIsReadWhileItsPartitionIsSplitIsNotKept(t *testing.T) {
 	owners := ring.Owners(twoParts.Ranges)
 	still(t, tracking.Options{}, func(w *world, _ *tracking.Tracker, c *cache) {
@@ -340,7 +340,7 @@ func TestWhatIsReadWhileItsPartitionIsSplitIsNotKept(t *testing.T) {
 			key := fmt.Sprint(i)
 			call := c.client.Begin([][]byte{[]byte(key)}, false)
 			w.split.Store(!w.split.Load())
-			time.Sleep(time.Second) // all were told to forget what they had
+			time.Sleep(time.Second) // wait for the flush that the split triggers
 			c.values[key] = 1
 			call.Executed(0, unchanged(w.context.Store.Revision()))
 			call.End(false)
@@ -386,7 +386,7 @@ func TestOwnChangesAreToldBeforeAnythingElse(t *testing.T) {
 		call.End(false)
 		require.Equal(t, 20, c.told, "it has changed nothing")
 
-		for n := range 3 { // also one after the other
+		for n := range 3 { // consecutive flushes are not rate-limited
 			c.read("own")
 			call = c.client.Begin(nil, true)
 			call.Clear()
@@ -414,7 +414,7 @@ func TestOwnChangesAreNotToldWithNoLoop(t *testing.T) {
 		require.Zero(t, c.told)
 		call := c.client.Begin(nil, true)
 		w.write(t, "of another")
-		time.Sleep(2 * time.Second) // longer than the other change may wait for this write
+		time.Sleep(2 * time.Second) // longer than an invalidation may be postponed for this write
 		require.Equal(t, 1, c.told)
 		call.End(true)
 	})

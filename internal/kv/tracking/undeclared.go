@@ -76,7 +76,7 @@ func (call *Call) expect(keys [][]byte) {
 	c.tracker.makeRoom()
 }
 
-// tracks reports whether the client is told when a key that it has read changes.
+// tracks reports whether reads of key are tracked for the client.
 func (c *Client) tracks(key []byte) bool { return !c.left && (len(c.prefixes) == 0 || c.wants(key)) }
 
 // endUndeclared remembers the keys that became known with the reply. The tracker's and the call's locks are held.
@@ -104,7 +104,7 @@ func (call *Call) endUndeclared(failed bool) {
 func (call *Call) rememberLate(key string) {
 	c, t, began := call.client, call.client.tracker, call.undeclared.began
 	number := t.partitionOf([]byte(key))
-	revision := call.at(number).Seen // 0 if it is not known: then every change counts as later
+	revision := call.at(number).Seen // 0 if unknown, so that every change counts as later
 	p := t.partitions[number]
 	if p == nil {
 		p = t.followFrom(number, revision)

@@ -15,8 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// batch is what a busy leader's node sends at once: an entry for each of 64
-// partitions.
+// batch returns a typical send of a busy node: one entry for each of 64 partitions.
 func batch(size int) []Message {
 	msgs := make([]Message, 64)
 	for i := range msgs {
@@ -73,7 +72,7 @@ func heartbeats(n int) []Message {
 	return msgs
 }
 
-// countingHandler counts, and answers requests.
+// countingHandler counts what it receives and replies to requests.
 type countingHandler struct {
 	Handler
 	t        *Transport
@@ -117,8 +116,7 @@ func benchPair(b *testing.B) (*countingHandler, *countingHandler) {
 	return handlers[0], handlers[1]
 }
 
-// BenchmarkStream is how many messages of a batch go from node to node, each with
-// an entry of 256 bytes.
+// BenchmarkStream measures the throughput of batched messages with one 256-byte entry each.
 func BenchmarkStream(b *testing.B) {
 	from, to := benchPair(b)
 	msgs := batch(256)
@@ -128,7 +126,7 @@ func BenchmarkStream(b *testing.B) {
 	for b.Loop() {
 		from.t.Send(nodeID(2), msgs)
 		sent += int64(len(msgs))
-		for sent-to.messages.Load() > 64*64 { // as raft limits what is in flight
+		for sent-to.messages.Load() > 64*64 { // limit in-flight messages, as raft does
 		}
 	}
 	for to.messages.Load() < sent {
@@ -136,7 +134,7 @@ func BenchmarkStream(b *testing.B) {
 	b.ReportMetric(float64(sent)/b.Elapsed().Seconds(), "messages/s")
 }
 
-// BenchmarkForward is the cost of a command that goes to another node and back.
+// BenchmarkForward measures the round trip of a forwarded command.
 func BenchmarkForward(b *testing.B) {
 	for name, inFlight := range map[string]int{"one": 1, "256 in flight": 256} {
 		b.Run(name, func(b *testing.B) {

@@ -8,11 +8,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// What a Transport sends can be carried by other means than its connections: a
-// simulated network takes the same frames and gives them to the same handler.
+// The functions in this file expose the wire format without connections, so that a simulated network can carry the same
+// frames to the same Handler.
 
-// EncodeRaft returns messages as frames. Those that no receiver would take are
-// left out, as Transport.Send does.
+// EncodeRaft encodes messages as frames. Like Transport.Send, it drops messages that exceed the receiver's limits.
 func EncodeRaft(msgs []Message) [][]byte {
 	l := lane{typ: frameRaft}
 	for i := range msgs {
@@ -26,7 +25,7 @@ func EncodeRaft(msgs []Message) [][]byte {
 	return l.sealed()
 }
 
-// EncodeForward returns a request as a frame, or ErrTooLarge.
+// EncodeForward encodes a request as a frame, or returns ErrTooLarge.
 func EncodeForward(req *ForwardRequest) ([]byte, error) {
 	size := requestSize(req)
 	if size > MaxRecordBytes || len(req.Args) > maxRecordArgs {
@@ -37,7 +36,7 @@ func EncodeForward(req *ForwardRequest) ([]byte, error) {
 	return l.sealed()[0], nil
 }
 
-// EncodeForwardReply returns the answer to a request as a frame.
+// EncodeForwardReply encodes a reply as a frame.
 func EncodeForwardReply(reply *ForwardReply) []byte {
 	size := replySize(reply)
 	if size > MaxRecordBytes {
@@ -48,7 +47,7 @@ func EncodeForwardReply(reply *ForwardReply) []byte {
 	return l.sealed()[0]
 }
 
-// EncodeLeading returns news of who leads what as frames.
+// EncodeLeaderships encodes leader announcements as frames.
 func EncodeLeading(news []cluster.Leadership) [][]byte {
 	l := lane{typ: frameLeading}
 	for len(news) > 0 {
@@ -59,7 +58,7 @@ func EncodeLeading(news []cluster.Leadership) [][]byte {
 	return l.sealed()
 }
 
-// append encodes a record; one that does not encode is left out.
+// append encodes a record into the queue, or drops it if encoding fails.
 func (l *lane) append(size, items int, encode func([]byte) ([]byte, error)) {
 	f := l.room(size)
 	before := len(f.buf)
@@ -72,7 +71,7 @@ func (l *lane) append(size, items int, encode func([]byte) ([]byte, error)) {
 	l.add(f, before, items)
 }
 
-// sealed empties the lane into frames that can be sent.
+// sealed removes all frames from the queue and returns them ready to send.
 func (l *lane) sealed() [][]byte {
 	var out [][]byte
 	for _, f := range l.frames {
@@ -83,8 +82,7 @@ func (l *lane) sealed() [][]byte {
 	return out
 }
 
-// Deliver gives a frame that came from a peer to its handler, which may keep parts
-// of it.
+// Deliver decodes a frame from a peer and passes its records to h, which may retain parts of the frame.
 func Deliver(h Handler, from cluster.NodeID, sealed []byte) error {
 	if len(sealed) < frameHeaderBytes {
 		return malformed("frame of %d bytes", len(sealed))
@@ -97,13 +95,12 @@ func Deliver(h Handler, from cluster.NodeID, sealed []byte) error {
 	return err
 }
 
-// EncodeSnapshot returns the stream that carries a snapshot.
+// EncodeSnapshot returns the encoded stream for a snapshot.
 func EncodeSnapshot(header *SnapshotHeader, body io.Reader) (io.Reader, error) {
 	return newSnapshotEncoder(header, body, func(int) error { return nil })
 }
 
-// DecodeSnapshot reads the header of a stream and returns the body, which checks
-// what it reads.
+// DecodeSnapshot reads the header of a snapshot stream and returns a reader that verifies the body.
 func DecodeSnapshot(stream io.Reader) (SnapshotHeader, io.Reader, error) {
 	body, header, err := decodeSnapshotHeader(stream)
 	return header, body, err

@@ -12,7 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// collector is a handler that keeps what it is given.
+// collector is a Handler that records what it receives.
 type collector struct {
 	msgs     []Message
 	requests []*ForwardRequest

@@ -24,23 +24,23 @@ import (
 
 const testCluster = "0123456789abcdef"
 
-// within is how long a test waits for what must happen.
+// waitTimeout is how long a test waits for an expected event.
 const within = time.Minute
 
-// steadyTiming reconnects soon and bears a machine that is busy with other tests.
+// steadyTiming reconnects quickly and tolerates a loaded machine.
 var steadyTiming = Timing{
 	RetryMin: 5 * time.Millisecond, RetryMax: 100 * time.Millisecond,
 	BeatInterval: 50 * time.Millisecond, DeadAfter: 10 * time.Second, HandshakeTimeout: 10 * time.Second,
 }
 
-// deadAfter is how soon quick nodes notice a dead link.
+// shortIdleTimeout is the idle timeout set by withShortTimeouts.
 const deadAfter = 500 * time.Millisecond
 
 func quick(c *Config) { c.Timing.DeadAfter, c.Timing.HandshakeTimeout = deadAfter, deadAfter }
 
 func nodeID(i int) cluster.NodeID { return cluster.NodeID(fmt.Sprintf("%08x%032x", i, i)) }
 
-// testNode is a Transport, its peer port, and a handler that remembers.
+// testNode is a Transport with its listener and a recording Handler.
 type testNode struct {
 	*Transport
 	t        *testing.T
@@ -64,8 +64,7 @@ type testNode struct {
 	snapshot func(ctx context.Context, from cluster.NodeID, h SnapshotHeader, body io.Reader) error
 }
 
-// newTestNode starts node i, which knows no peers. The test must be inside
-// checkLeaks.
+// newTestNode starts node i without peers. The test must have called checkLeaks.
 func newTestNode(t *testing.T, i int, change ...func(*Config)) *testNode {
 	n := &testNode{t: t, id: nodeID(i), changed: make(chan struct{})}
 	n.config = Config{
@@ -99,8 +98,7 @@ func (n *testNode) close() {
 	n.served.Wait()
 }
 
-// restart closes the node and starts it again at the same address, as another
-// process would.
+// restart closes the node and starts it at the same address with a new session.
 func (n *testNode) restart() {
 	address := n.address()
 	n.close()
@@ -109,7 +107,7 @@ func (n *testNode) restart() {
 
 func (n *testNode) address() string { return n.listener.Addr().String() }
 
-// introduceAll makes all nodes peers of each other.
+// connectAll makes all nodes peers of each other.
 func introduceAll(nodes ...*testNode) {
 	all := map[cluster.NodeID]string{}
 	for _, n := range nodes {
@@ -134,7 +132,7 @@ func (n *testNode) waitLinked(to *testNode) {
 	require.Eventually(n.t, func() bool { return n.Stats().Peers[to.id].Linked }, within, time.Millisecond)
 }
 
-// waitFor waits until condition, which is asked with n.mu held, holds.
+// waitFor waits until condition, which is called with n.mu held, returns true.
 func (n *testNode) waitFor(what string, condition func() bool) {
 	n.t.Helper()
 	deadline := time.After(within)
@@ -153,7 +151,7 @@ func (n *testNode) waitFor(what string, condition func() bool) {
 	}
 }
 
-// check looks at what the handler has got.
+// check calls f with n.mu held, to inspect what the handler has recorded.
 func (n *testNode) check(f func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -206,12 +204,12 @@ func (n *testNode) Snapshot(ctx context.Context, from cluster.NodeID, h Snapshot
 	return f(ctx, from, h, body)
 }
 
-// onForward sets what answers requests.
+// onForward sets the request handler.
 func (n *testNode) onForward(f func(from cluster.NodeID, r *ForwardRequest)) {
 	n.note(func() { n.forward = f })
 }
 
-// onSnapshot sets what takes snapshots.
+// onSnapshot sets the snapshot handler.
 func (n *testNode) onSnapshot(f func(ctx context.Context, from cluster.NodeID, h SnapshotHeader, body io.Reader) error) {
 	n.note(func() { n.snapshot = f })
 }
@@ -241,8 +239,8 @@ func checkLeaks(t *testing.T) {
 	})
 }
 
-// ourGoroutines returns the stacks that run through this package, those of the
-// test functions themselves excepted, or through an HTTP client or server.
+// ourGoroutines returns the stacks of goroutines in this package or in an HTTP client or server, excluding the test
+// functions.
 func ourGoroutines() []string {
 	buf := make([]byte, 1<<20)
 	stacks := strings.Split(string(buf[:runtime.Stack(buf, true)]), "\n\n")
@@ -252,14 +250,14 @@ func ourGoroutines() []string {
 	})
 }
 
-// heartbeat is a small message that can be told from others.
+// heartbeat returns a small message identified by i.
 func heartbeat(i int) Message {
 	return Message{Partition: uint32(i % 64), SentAt: int64(i), Raft: &raftpb.Message{
 		Type: raftpb.MsgHeartbeat.Enum(), To: new(uint64(2)), From: new(uint64(1)), Term: new(uint64(7)), Commit: new(uint64(i)),
 	}}
 }
 
-// appendMessage is a MsgApp with entries of that size.
+// appendMessage returns a MsgApp with the given number and size of entries.
 func appendMessage(i, entries, size int) Message {
 	m := Message{Partition: uint32(i % 64), Raft: &raftpb.Message{
 		Type: raftpb.MsgApp.Enum(), To: new(uint64(2)), From: new(uint64(1)), Term: new(uint64(7)),

@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// complaints keeps a condition that lasts from filling the log: the same words
-// again are due only after a while, other words after a shorter one.
+// logLimiter keeps a persistent condition from flooding the log. It allows the same message again after repeatSame, and
+// a different one after repeatOther.
 type complaints struct {
 	mu    sync.Mutex
 	last  string
 	at    time.Time
-	since int // complaints that were not due since the last one that was
+	since int // messages suppressed since the last logged one
 }
 
 const (
@@ -19,7 +19,7 @@ const (
 	repeatOther = 2 * time.Second
 )
 
-// due tells whether to log a complaint now, and how many were held back before.
+// allow reports whether to log a message now, and if so how many were suppressed before it.
 func (c *complaints) due(words string) (bool, int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -36,7 +36,7 @@ func (c *complaints) due(words string) (bool, int) {
 	return false, 0
 }
 
-// reset makes the next complaint due at once.
+// reset allows the next message immediately.
 func (c *complaints) reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

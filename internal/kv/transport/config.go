@@ -10,13 +10,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Config makes a Transport. Self, ClusterID and Handler are required.
+// Config configures a Transport. Self, ClusterID and Handler are required.
 type Config struct {
 	// Self is the identity of this node.
 	Self cluster.NodeID
-	// ClusterID returns the cluster that this node belongs to, or "" while it
-	// belongs to none: then it neither dials nor accepts. Any goroutine may call
-	// it.
+	// ClusterID returns the ID of this node's cluster, or "" if it has none yet, in which case the transport neither
+	// dials nor accepts. It must be safe for concurrent use.
 	ClusterID func() string
 	Handler   Handler
 	Logger    *slog.Logger // nil: slog.Default()
@@ -24,52 +23,46 @@ type Config struct {
 	// Dial opens a connection to host:port, resolving names every time. Nil
 	// means a net.Dialer.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
-	// TLS, if not nil, returns with what to dial a peer, for every connection. Peers that
-	// do not speak TLS are talked to without. Listen brings the server side.
+	// TLS, if not nil, returns the client configuration for each new connection. The transport falls back to plaintext
+	// for peers without TLS. See Listen for the server side.
 	TLS func() *tls.Config
-	// RequireTLS tells whether there is to be no connection without TLS. Those that there
-	// are end with the next SetPeers. Nil means never.
+	// RequireTLS reports whether plaintext connections are forbidden. The next SetPeers closes existing ones. If nil,
+	// they are allowed.
 	RequireTLS func() bool
 
 	Timing Timing // zero fields take their defaults
 	Limits Limits // zero fields take their defaults
 }
 
-// Timing is the pace of connections.
+// Timing holds the transport's timeouts and intervals.
 type Timing struct {
-	// DialTimeout bounds resolving a name and connecting; HandshakeTimeout what
-	// comes after, up to the peer's answer. Defaults: 1 s and 2 s.
+	// DialTimeout bounds name resolution and connecting. HandshakeTimeout bounds the rest, up to the peer's response.
+	// Defaults: 1 s and 2 s.
 	DialTimeout, HandshakeTimeout time.Duration
-	// RetryMin and RetryMax bound the pause between two attempts to connect,
-	// which grows with every failure. Defaults: 25 ms and 1 s. A peer that comes
-	// back and dials this node is dialed at once.
+	// RetryMin and RetryMax bound the exponential backoff between connection attempts. Defaults: 25 ms and 1 s. A peer
+	// that dials this node is dialed back immediately.
 	RetryMin, RetryMax time.Duration
-	// BeatInterval is the longest silence of a healthy connection, in both
-	// directions; after DeadAfter of silence it is given up. Defaults: 500 ms
-	// and 2 s.
+	// HeartbeatInterval is the longest that a healthy connection is idle in either direction. A connection is closed
+	// after IdleTimeout without data. Defaults: 500 ms and 2 s.
 	BeatInterval, DeadAfter time.Duration
-	// SnapshotStall is the longest pause within a snapshot stream, and
-	// SnapshotInstall the longest wait for the receiver's verdict after its end.
-	// Defaults: 30 s and 2 min.
+	// SnapshotStall is the idle timeout of a snapshot stream. SnapshotInstall bounds the wait for the receiver's
+	// response after the stream ends. Defaults: 30 s and 2 min.
 	SnapshotStall, SnapshotInstall time.Duration
 }
 
-// Limits bound what a Transport holds.
+// Limits bounds a Transport's queues and connections.
 type Limits struct {
-	// RaftBytes and RaftMessages bound the queue of Raft messages for one peer.
-	// The message that passes the bound in bytes still finds room, as the last: the
-	// largest values must get through among small ones. Defaults: 32 MiB and 65,536.
+	// RaftBytes and RaftMessages bound the queue of Raft messages for one peer. The message that crosses the byte limit
+	// is still accepted, so that small messages cannot starve large ones. Defaults: 32 MiB and 65,536.
 	RaftBytes, RaftMessages int
-	// ForwardBytes and ForwardRequests bound the queue of requests for one peer,
-	// ReplyBytes that of replies. Defaults: 16 MiB, 16,384 and 64 MiB.
+	// ForwardBytes and ForwardRequests bound the request queue for one peer, and ReplyBytes the reply queue. Defaults:
+	// 16 MiB, 16,384 and 64 MiB.
 	ForwardBytes, ForwardRequests, ReplyBytes int
-	// Streams bounds the connections from nodes that SetPeers does not name: strangers,
-	// and members that this node has not heard of yet. Those that it names always find
-	// room. Default: 1,024, twice the nodes of the largest cluster, since a connection that
-	// broke may still be there when the next one comes.
+	// Streams bounds the connections from nodes not passed to SetPeers, which include members that this node has not
+	// learned of yet. Known peers are exempt. Default: 1,024, twice the largest cluster size, since a broken connection
+	// may still be open when its replacement arrives.
 	Streams int
-	// SnapshotsOut and SnapshotsIn bound the snapshots under way. Defaults: 4
-	// and 4.
+	// SnapshotsOut and SnapshotsIn bound the concurrent snapshot transfers. Defaults: 4 and 4.
 	SnapshotsOut, SnapshotsIn int
 }
 

@@ -2,8 +2,8 @@ package transport
 
 import "encoding/binary"
 
-// cursor reads a payload from front to back. The first thing that does not fit
-// sets bad; from then on it yields zeros, so that callers check once, at the end.
+// cursor decodes a payload sequentially. The first invalid read sets bad and all later reads return zero, so callers
+// need to check only once, at the end.
 type cursor struct {
 	b   []byte
 	bad bool
@@ -41,7 +41,7 @@ func (c *cursor) u64() uint64 {
 	return v
 }
 
-// uvarint reads a number of variable width (encoding/binary).
+// uvarint reads an encoding/binary uvarint.
 func (c *cursor) uvarint() uint64 {
 	if len(c.b) > 0 && c.b[0] < 0x80 {
 		v := c.b[0]
@@ -57,7 +57,7 @@ func (c *cursor) uvarint() uint64 {
 	return v
 }
 
-// uvarint32 reads a number that must fit 32 bits.
+// uvarint32 reads a uvarint that must fit in 32 bits.
 func (c *cursor) uvarint32() uint32 {
 	v := c.uvarint()
 	if v > 1<<32-1 {
@@ -67,8 +67,8 @@ func (c *cursor) uvarint32() uint32 {
 	return uint32(v)
 }
 
-// bytes reads a length and that many bytes, which share the payload's memory but
-// cannot grow into it. They are never nil unless the cursor is bad.
+// bytes reads a length-prefixed byte string. The result aliases the payload, has no spare capacity, and is nil only if
+// the cursor is bad.
 func (c *cursor) bytes() []byte {
 	n := c.uvarint()
 	if c.bad || n > uint64(len(c.b)) {

@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// cutter makes connections whose directions can be cut without a word: the bytes
-// of a cut direction vanish, as on a network that drops packets.
+// blackholeDialer creates connections that can silently discard data in either direction, like a network that drops
+// packets.
 type cutter struct {
 	mu       sync.Mutex
-	sending  bool // cut, from the dialer to the other side
-	getting  bool // cut, from the other side to the dialer
+	sending  bool // drop data from the dialer
+	getting  bool // drop data to the dialer
 	dialing  error
 	conns    map[*cutConn]bool
 	attempts int
@@ -41,7 +41,7 @@ func (c *cutter) dial(ctx context.Context, network, address string) (net.Conn, e
 	return cut, nil
 }
 
-// cut cuts or mends the directions of all connections, those to come included.
+// setDrop enables or disables dropping in each direction, for current and future connections.
 func (c *cutter) cut(sending, getting bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -65,8 +65,8 @@ func (c *cutter) closeAll() {
 	}
 }
 
-// cutConn is a connection that has lost bytes once it was used while cut: then
-// that direction stays dead, since TCP never goes on after a gap.
+// blackholeConn is a connection from a blackholeDialer. Once a direction has lost bytes it stays dead, since TCP never
+// delivers data after a gap.
 type cutConn struct {
 	net.Conn
 	cutter      *cutter
@@ -87,8 +87,7 @@ func (c *cutConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// Read drops what arrives while its direction is cut, and ends by the deadline
-// that the reader has set, or when this side closes.
+// Read discards incoming data while its direction is dropped, until the read deadline expires or this side closes.
 func (c *cutConn) Read(b []byte) (int, error) {
 	for {
 		n, err := c.Conn.Read(b)
@@ -102,7 +101,7 @@ func (c *cutConn) Read(b []byte) (int, error) {
 		case !c.deadGetting.Load() || errors.Is(err, net.ErrClosed) || err != nil && isTimeout(err):
 			return n, err
 		case err != nil:
-			time.Sleep(time.Millisecond) // the end does not arrive either: wait for the deadline
+			time.Sleep(time.Millisecond) // the FIN is dropped too, so wait for the deadline
 		}
 	}
 }

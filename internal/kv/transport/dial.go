@@ -18,12 +18,12 @@ import (
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
-// dialLoop keeps a connection to the peer until ctx ends.
+// dialLoop maintains a connection to the peer until ctx is done.
 func (p *peer) dialLoop(ctx context.Context, address string) {
 	t := &p.t.config.Timing
 	pause := t.RetryMin
 	down := time.Now()
-	// Every other try goes to where the peer was seen dialing from, if it was.
+	// Alternate between the configured address and the peer's observed address, if it has one.
 	elsewhere := false
 	for ; ctx.Err() == nil; elsewhere = !elsewhere {
 		target := address
@@ -54,14 +54,14 @@ func (p *peer) dialLoop(ctx context.Context, address string) {
 		case <-wait.C:
 			pause = min(pause*3/2, t.RetryMax)
 		case <-p.kick:
-			pause, elsewhere = t.RetryMin, false // the next turn goes elsewhere
+			pause, elsewhere = t.RetryMin, false // the next attempt uses the observed address
 		}
 		wait.Stop()
 	}
 }
 
-// complain logs that the peer cannot be reached: at once when it refuses, else
-// when it lasts, as nodes start and stop one after the other.
+// logDialFailure logs a rejection immediately, and other failures only if they persist, since nodes start and stop at
+// different times.
 func (p *peer) complain(address string, down time.Time, err error) {
 	var refused *refusal
 	passing := !errors.As(err, &refused) || refused.status == http.StatusServiceUnavailable
@@ -74,11 +74,10 @@ func (p *peer) complain(address string, down time.Time, err error) {
 	}
 }
 
-// maxHandshakeBytes bounds a peer's answer.
+// maxHandshakeBytes bounds the handshake response.
 const maxHandshakeBytes = 16 << 10
 
-// dial connects to the peer at target, whose address it is or where it was seen, and shakes
-// hands.
+// dial connects to target, the peer's configured or observed address, and performs the handshake.
 func (p *peer) dial(ctx context.Context, target, address string) (*outStream, error) {
 	if p.t.config.ClusterID() == "" {
 		return nil, errors.New("this node is not part of a cluster yet")
@@ -100,7 +99,7 @@ func (p *peer) dial(ctx context.Context, target, address string) (*outStream, er
 	return s, nil
 }
 
-// connect opens a connection to target, with TLS if both ends can.
+// connect opens a connection to target, using TLS if both ends support it.
 func (t *Transport) connect(ctx context.Context, target string) (net.Conn, error) {
 	if t.config.TLS == nil {
 		if t.requiresTLS() {
@@ -116,12 +115,12 @@ func (t *Transport) connect(ctx context.Context, target string) (net.Conn, error
 func (t *Transport) connectPlain(ctx context.Context, target string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, t.config.Timing.DialTimeout)
 	defer cancel()
-	return t.config.Dial(ctx, "tcp", target) // an error says dial and the address
+	return t.config.Dial(ctx, "tcp", target) // the error already names the address
 }
 
 func (t *Transport) requiresTLS() bool { return t.config.RequireTLS != nil && t.config.RequireTLS() }
 
-// shakeHands turns a fresh connection into a stream.
+// handshake upgrades a new connection to a stream.
 func (p *peer) shakeHands(conn net.Conn, address string) (*outStream, error) {
 	tuneStream(conn, p.t.config.Timing.DeadAfter)
 	if err := conn.SetDeadline(time.Now().Add(p.t.config.Timing.HandshakeTimeout)); err != nil {
@@ -134,7 +133,7 @@ func (p *peer) shakeHands(conn net.Conn, address string) (*outStream, error) {
 	if err := req.Write(conn); err != nil {
 		return nil, err
 	}
-	live := &liveReader{conn: conn} // the deadline above holds for the whole handshake
+	live := &liveReader{conn: conn} // no idle timeout yet; the deadline above applies
 	limited := &io.LimitedReader{R: live, N: maxHandshakeBytes}
 	r := bufio.NewReaderSize(limited, 1<<10)
 	resp, err := http.ReadResponse(r, req)
@@ -158,7 +157,7 @@ func (p *peer) shakeHands(conn net.Conn, address string) (*outStream, error) {
 	return &outStream{p: p, conn: conn, live: live, r: r, session: h.Get(headerSession), since: time.Now()}, nil
 }
 
-// readRefusal returns what the peer said as it refused.
+// readRefusal converts a peer's error response to an error.
 func readRefusal(resp *http.Response) error {
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, 1<<10))

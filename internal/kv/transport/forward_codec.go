@@ -41,18 +41,18 @@ const (
 	statusTells   = 1 << 7
 	statusReadSet = 1 << 6
 
-	protoBits = 4 // a partition of all slots is split 14 times at most
+	protoBits = 4 // a partition is split at most 14 times
 
 	minRequestRecord = 13
 	minReplyRecord   = 11
 
 	maxHintBytes = 64
-	// maxFrameArgs bounds the arguments of all requests in a frame: each costs
-	// the receiver more memory than its bytes on the wire.
+	// maxFrameArgs bounds the total number of arguments in a frame, because each takes more memory decoded than on the
+	// wire.
 	maxFrameArgs = 1 << 20
 )
 
-// requestSize returns a bound of the bytes that a request takes as a record.
+// requestSize returns an upper bound on the encoded size of r.
 func requestSize(r *ForwardRequest) int {
 	n := 75
 	for _, a := range r.Args {
@@ -107,15 +107,14 @@ func appendRequest(dst []byte, r *ForwardRequest) []byte {
 	return dst
 }
 
-// decodeRequests returns the requests of a frame. Their arguments share the
-// payload's memory.
+// decodeRequests decodes the requests in a frame. Their arguments alias the payload.
 func decodeRequests(payload []byte, count int) ([]ForwardRequest, error) {
 	if count > len(payload)/minRequestRecord {
 		return nil, malformed("%d requests in %d bytes", count, len(payload))
 	}
 	requests := make([]ForwardRequest, count)
 	c := cursor{b: payload}
-	var args [][]byte // a slab
+	var args [][]byte // slab shared by several requests
 	left := maxFrameArgs
 	for i := range requests {
 		r := &requests[i]
@@ -158,7 +157,7 @@ func decodeRequests(payload []byte, count int) ([]ForwardRequest, error) {
 	return requests, nil
 }
 
-// replySize returns a bound of the bytes that a reply takes as a record.
+// replySize returns an upper bound on the encoded size of r.
 func replySize(r *ForwardReply) int { return 72 + len(r.Hint) + len(r.Reply) + len(r.ReadSet) }
 
 func appendReply(dst []byte, r *ForwardReply) []byte {
@@ -183,7 +182,7 @@ func appendReply(dst []byte, r *ForwardReply) []byte {
 	return dst
 }
 
-// decodeReplies returns the replies of a frame, which share the payload's memory.
+// decodeReplies decodes the replies in a frame. They alias the payload.
 func decodeReplies(payload []byte, count int) ([]ForwardReply, error) {
 	if count > len(payload)/minReplyRecord {
 		return nil, malformed("%d replies in %d bytes", count, len(payload))

@@ -102,7 +102,7 @@ func FuzzForwardDecoders(f *testing.F) {
 	f.Add([]byte("\x03[{}\x05[{},{}]"), 2)
 	f.Fuzz(func(t *testing.T, payload []byte, count int) {
 		if count < 0 || count > maxFrameRecords {
-			return // refused with the header
+			return // rejected by the frame header check
 		}
 		if requests, err := decodeRequests(payload, count); err == nil {
 			var b []byte

@@ -16,7 +16,7 @@ import (
 
 var seedFlag = flag.Uint64("seed", 0, "seed of the random tests; 0 draws one (also RINGKV_SEED)")
 
-// random returns a source of randomness whose seed the log names.
+// random returns a random source and logs its seed.
 func random(t *testing.T) *rand.Rand {
 	seed := *seedFlag
 	if s := os.Getenv("RINGKV_SEED"); seed == 0 && s != "" {
@@ -31,11 +31,11 @@ func random(t *testing.T) *rand.Rand {
 	return rand.New(rand.NewPCG(seed, 0))
 }
 
-// ledger is how a node keeps the requests that others work on.
+// requestTracker tracks in-flight forwarded requests, as a node does.
 type ledger struct {
 	mu   sync.Mutex
 	open map[uint64]bool
-	// resolved counts by how: answered, lost with a link, and not sent.
+	// Counts of resolved requests: replied to, lost with a link, and not sent.
 	answered, lost, unsent int
 }
 
@@ -67,7 +67,7 @@ func (l *ledger) left() int {
 	return len(l.open)
 }
 
-// ledgerHandler resolves requests as a node does.
+// trackingHandler resolves requests as a node does.
 type ledgerHandler struct {
 	*testNode
 	*ledger
@@ -79,8 +79,8 @@ func (h *ledgerHandler) ForwardReply(_ cluster.NodeID, r *ForwardReply) {
 
 func (h *ledgerHandler) Unreachable(cluster.NodeID) { h.loseAll() }
 
-// Whatever breaks and whenever: a request that was taken gets an answer, or the
-// handler is told that the link broke after it was taken. Nobody waits for ever.
+// TestEveryForwardIsResolved checks that, whenever connections break, every accepted request gets a reply or a later
+// Unreachable call.
 func TestNoForwardIsForgotten(t *testing.T) {
 	checkLeaks(t)
 	rng := random(t)
@@ -124,7 +124,7 @@ func TestNoForwardIsForgotten(t *testing.T) {
 		require.Eventually(t, settled, within, time.Millisecond, "requests that nobody resolves")
 		gate.Unlock()
 		pause := time.NewTimer(time.Duration(rng.IntN(20)) * time.Millisecond)
-		<-pause.C // disturb at any moment of a link's life
+		<-pause.C // inject faults at random points in a link's lifetime
 		switch rng.IntN(5) {
 		case 0:
 			cutA.closeAll()

@@ -9,7 +9,7 @@ import (
 	"io"
 )
 
-// A stream is a run of frames. All fixed-width numbers are little-endian.
+// A stream is a sequence of frames. All fixed-width numbers are little-endian.
 //
 //	 0        4        8    9          12       16       20
 //	+--------+--------+----+----------+--------+--------+---------------+
@@ -17,19 +17,19 @@ import (
 //	+--------+--------+----+----------+--------+--------+---------------+
 //	   u32      u32     u8    u8 x 3     u32      u32     length bytes
 //
-//	length  of the payload, at most frameType.maxBytes
-//	count   of the records in the payload
+//	length  payload size, at most frameType.maxBytes
+//	count   number of records in the payload
 //	crc     CRC-32C of the payload
-//	hcrc    CRC-32C of the 16 bytes before it: a damaged length is seen before
-//	        anything waits for that many bytes
+//	hcrc    CRC-32C of the preceding 16 bytes, so that a corrupt length is
+//	        detected before the reader waits for that many bytes
 //
-// Types and their records:
+// The frame types and their records are:
 //
-//	1 beat      no records: the sender lives
-//	2 raft      Raft messages            (raft_encode.go)
-//	3 requests  forwarded commands       (forward_codec.go)
-//	4 replies   answers to them          (forward_codec.go)
-//	5 leading   news of leaders          (leading_codec.go)
+//	1 heartbeat    none
+//	2 raft         Raft messages         (raft_encode.go)
+//	3 requests     forwarded commands    (forward_codec.go)
+//	4 replies      their replies         (forward_codec.go)
+//	5 leaderships  leader announcements  (leadership_codec.go)
 type frameType uint8
 
 const (
@@ -43,17 +43,16 @@ const (
 
 const (
 	frameHeaderBytes = 20
-	// targetFrameBytes closes a frame; the record that passes it is the last.
-	// Larger frames would save nothing, and the receiver can start only when a
-	// frame is complete.
+	// targetFrameBytes is the size at which a frame is closed; its last record may exceed it. Larger frames would save
+	// nothing and add latency, because the receiver processes only complete frames.
 	targetFrameBytes = 256 << 10
 	// MaxRecordBytes is the largest message, request or reply.
 	MaxRecordBytes = 128 << 20
 	maxFrameBytes  = MaxRecordBytes + targetFrameBytes
-	// maxLeadingBytes is the largest frame of news, which cost the receiver many
-	// times their bytes.
+	// maxLeadershipFrameBytes bounds a frame of leader announcements, which take far more memory decoded than on the
+	// wire.
 	maxLeadingBytes = 1 << 20
-	// maxFrameRecords bounds count. The sender closes a frame long before.
+	// maxFrameRecords bounds the record count. Senders stay well below it.
 	maxFrameRecords = 1 << 16
 )
 
@@ -67,12 +66,12 @@ func malformed(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", errMalformed, fmt.Sprintf(format, args...))
 }
 
-// sealFrame fills in the header of a frame: b starts with room for it.
+// sealFrame fills in the header at the start of b.
 func sealFrame(b []byte, typ frameType, count int) {
 	h, payload := b[:frameHeaderBytes], b[frameHeaderBytes:]
 	binary.LittleEndian.PutUint32(h[0:], uint32(len(payload)))
 	binary.LittleEndian.PutUint32(h[4:], uint32(count))
-	binary.LittleEndian.PutUint32(h[8:], uint32(typ)) // and three zeros
+	binary.LittleEndian.PutUint32(h[8:], uint32(typ)) // includes the three zero bytes
 	binary.LittleEndian.PutUint32(h[12:], crc32.Checksum(payload, castagnoli))
 	binary.LittleEndian.PutUint32(h[16:], crc32.Checksum(h[:16], castagnoli))
 }
@@ -88,7 +87,7 @@ func (t frameType) maxBytes() uint32 {
 	return maxFrameBytes
 }
 
-// frameHeader is a header that passed its checks.
+// frameHeader is a validated frame header.
 type frameHeader struct {
 	length, count int
 	typ           frameType
@@ -113,22 +112,22 @@ func parseFrameHeader(h []byte) (frameHeader, error) {
 	return f, nil
 }
 
-// frameReader takes a stream apart.
+// frameReader splits a stream into frames.
 type frameReader struct {
 	r      *bufio.Reader
 	header []byte // frameHeaderBytes
-	spare  []byte // a payload buffer that nothing refers to
+	spare  []byte // recycled payload buffer
 }
 
 func newFrameReader(r *bufio.Reader) *frameReader {
 	return &frameReader{r: r, header: make([]byte, frameHeaderBytes)}
 }
 
-// firstAllocation bounds what a length costs before its bytes are there.
+// firstAllocation bounds the memory allocated for a payload before its bytes arrive.
 const firstAllocation = 1 << 20
 
-// next returns the next frame. The payload is the caller's until it is given to
-// recycle. io.EOF means that the stream ended between two frames.
+// next returns the next frame. The caller owns the payload until it calls recycle. io.EOF means that the stream ended
+// at a frame boundary.
 func (fr *frameReader) next() (frameHeader, []byte, error) {
 	if _, err := io.ReadFull(fr.r, fr.header); err != nil {
 		return frameHeader{}, nil, err
@@ -150,8 +149,7 @@ func (fr *frameReader) next() (frameHeader, []byte, error) {
 	return f, payload, nil
 }
 
-// payload reads n bytes. Memory grows with what arrives, not with what a header
-// claims.
+// payload reads n bytes. The buffer grows with the bytes received, not with the length that the header claims.
 func (fr *frameReader) payload(n int) ([]byte, error) {
 	b := fr.spare
 	fr.spare = nil
@@ -168,7 +166,7 @@ func (fr *frameReader) payload(n int) ([]byte, error) {
 		}
 		size := 2 * done
 		if done >= n/8 {
-			size = n // doubling up to the end would hold a long frame twice
+			size = n // doubling all the way would hold a large frame twice
 		}
 		grown := make([]byte, min(n, size))
 		copy(grown, b)
@@ -176,7 +174,7 @@ func (fr *frameReader) payload(n int) ([]byte, error) {
 	}
 }
 
-// recycle gives a payload back that nothing refers to any more.
+// recycle makes an unreferenced payload buffer available for reuse.
 func (fr *frameReader) recycle(b []byte) {
 	if cap(b) <= targetFrameBytes && cap(b) > cap(fr.spare) {
 		fr.spare = b

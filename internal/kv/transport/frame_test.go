@@ -19,7 +19,7 @@ func sealed(typ frameType, count int, payload []byte) []byte {
 	return b
 }
 
-// resealed makes the header's checksum match what was done to it.
+// resealed recomputes the header checksum of a modified frame.
 func resealed(b []byte) []byte {
 	binary.LittleEndian.PutUint32(b[16:], crc32.Checksum(b[:16], castagnoli))
 	return b

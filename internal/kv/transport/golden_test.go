@@ -14,7 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs/golden"
 )
 
-// The golden traffic: every kind of record, every field set in one of them.
+// The golden records cover every record type and set every field at least once.
 var (
 	goldenMessages = []Message{
 		heartbeat(3),
@@ -39,7 +39,7 @@ var (
 		Voters: []cluster.Replica{{ID: 2, Node: nodeID(1)}, {ID: 3, Node: nodeID(2)}}}}
 )
 
-// goldenFrames is a stream with all of that.
+// goldenFrames returns a stream of all golden records.
 func goldenFrames(t *testing.T) []byte {
 	var requests, answers []byte
 	for i := range goldenRequests {
@@ -56,10 +56,8 @@ func goldenFrames(t *testing.T) []byte {
 	}, nil)
 }
 
-// TestFramesOfThisProtocolAreWhatTheyWere: two builds that both call their protocol
-// protocolVersion understand each other. When that changes, today's frames are a
-// file of a new generation, and the older files are for as long as that version is
-// offered as well.
+// TestFramesOfThisProtocolMatchGolden checks that all builds with the same protocolVersion are compatible. A new
+// version gets a new golden file, and older files stay for as long as their version is supported.
 func TestFramesOfThisProtocolAreWhatTheyWere(t *testing.T) {
 	golden.Read(t, "frames-of-protocol-"+protocolVersion, goldenFrames, func(t *testing.T, content []byte) {
 		require.Equal(t, content, goldenFrames(t), "frames that earlier builds read are written")

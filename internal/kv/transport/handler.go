@@ -10,54 +10,43 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// The errors of sending; compare with errors.Is.
+// Errors returned by the send methods; compare with errors.Is.
 var (
-	// ErrNotConnected: there is no connection to that peer, or none back from
-	// it. Nothing left this node.
+	// ErrNotConnected means that the connection to or from the peer is down. Nothing was sent.
 	ErrNotConnected = errors.New("not connected to the peer")
-	// ErrQueueFull: the queue for that peer has no room. Nothing left this node.
+	// ErrQueueFull means that the peer's send queue is full. Nothing was sent.
 	ErrQueueFull = errors.New("the peer's send queue is full")
-	// ErrTooLarge: the request is larger than MaxRecordBytes. Nothing left this
-	// node, and nothing ever will.
+	// ErrTooLarge means that the request exceeds MaxRecordBytes. Nothing was sent, and a retry cannot succeed.
 	ErrTooLarge = errors.New("too large to send to a peer")
-	// ErrBusy: as many snapshots as allowed are under way, here or at the
-	// receiver. Try again later, with a fresh snapshot.
+	// ErrBusy means that the sender or receiver is at its limit of concurrent snapshots. Retry later with a new
+	// snapshot.
 	ErrBusy = errors.New("too many snapshot transfers in progress")
-	// ErrClosed: the transport was closed.
+	// ErrClosed means that the transport was closed.
 	ErrClosed = errors.New("the transport is closed")
 )
 
-// Handler takes what peers send. A Transport calls it on its own goroutines:
-// for one peer and connection one call at a time, in the order of arrival, and
-// for different peers concurrently. Except for Snapshot, calls must return soon,
-// because the peer's stream waits for them. They may call the Transport, but not
-// Close. There are no calls after Close has returned.
+// Handler receives data from peers. A Transport calls it on its own goroutines: serially and in arrival order for each
+// connection, and concurrently for different peers. Except for Snapshot, methods must return quickly because they block
+// the stream. They may call any Transport method except Close. No calls are made after Close returns.
 type Handler interface {
-	// Raft takes the messages of one frame, in order. They and all they point to
-	// belong to the handler; the data of entries share the memory of the frame
-	// that they came in.
+	// Raft receives the messages of one frame, in order. The handler owns them and everything that they reference;
+	// entry data aliases the frame.
 	Raft(from cluster.NodeID, msgs []Message)
-	// Forward takes a request, which SendForwardReply answers. It belongs to the
-	// handler.
+	// Forward receives a request, to be answered with SendForwardReply. The handler owns req.
 	Forward(from cluster.NodeID, req *ForwardRequest)
-	// ForwardReply takes the answer to a request that was sent to from. Its ID
-	// can be one that has been given up. It belongs to the handler.
+	// ForwardReply receives the reply to a request, possibly one that was already abandoned. The handler owns reply.
 	ForwardReply(from cluster.NodeID, reply *ForwardReply)
-	// Leading takes news of who leads what.
+	// Leaderships receives leader announcements.
 	Leading(from cluster.NodeID, news []cluster.Leadership)
-	// Connected is called when the connection to a peer has been made, also when
-	// it has been made again.
+	// Connected is called whenever a connection to a peer is established.
 	Connected(to cluster.NodeID)
-	// Unreachable is called once when the connection to a peer, or the one from
-	// it while requests could be under way, broke. Requests that were taken by
-	// SendForward before that and have no reply yet have an unknown outcome. It
-	// is not called for what Close breaks.
+	// Unreachable is called once when the connection to a peer breaks, or when the connection from it breaks while
+	// requests may be in flight. Requests accepted by SendForward earlier that have no reply have an unknown outcome.
+	// It is not called for connections ended by Close.
 	Unreachable(to cluster.NodeID)
-	// Snapshot takes a snapshot stream. body returns only bytes that passed
-	// their checks, and io.EOF only when the whole stream did: nothing may be
-	// used before that. An error is reported to the sender, in words. ctx ends
-	// when the sender is gone or the Transport is being closed, which waits for
-	// this call.
+	// Snapshot receives a snapshot stream. body returns only verified bytes, and io.EOF only once the whole stream is
+	// verified; the data must not be used before then. The text of a returned error is sent to the sender. ctx is
+	// canceled when the sender disconnects or the Transport is closing; Close waits for this call.
 	Snapshot(ctx context.Context, from cluster.NodeID, header SnapshotHeader, body io.Reader) error
 }
 
@@ -68,63 +57,62 @@ type Message struct {
 	// SentAt is the monotonic clock of the sender in nanoseconds, on
 	// MsgHeartbeat; otherwise 0.
 	SentAt int64
-	// Echo is, on MsgHeartbeatResp, the SentAt of the heartbeat that it answers, and on
-	// MsgHeartbeat for how many nanoseconds the leader counts on its voters;
-	// otherwise 0.
+	// Echo is the heartbeat's SentAt in a MsgHeartbeatResp, the leader's lease duration in nanoseconds in a
+	// MsgHeartbeat, and 0 otherwise.
 	Echo int64
 }
 
-// ForwardRequest is a command on its way to the leader of its partition.
+// ForwardRequest is a command forwarded to the leader of its partition.
 type ForwardRequest struct {
 	ID        uint64 // chosen by the sender, repeated in the reply
 	Partition uint32
 	Write     bool
 	ReadAny   bool
-	First     bool   // no earlier write of the partition is still under way from the sender
-	Revisions bool   // the reply is to have them; only to builds that know format 4 of batches
-	Ordered   bool   // a write that must not overtake earlier ones from the sender; only to nodes that know batch format 5
+	First     bool   // the sender has no earlier write to the partition in flight
+	Revisions bool   // include revisions in the reply; requires batch format 4
+	Ordered   bool   // a write that must not overtake the sender's earlier ones; requires batch format 5
 	Proto     uint8  // RESP version of the reply
-	Splits    int    // how often the partition was split, as far as the sender knows; up to 14
-	TimeoutMs uint32 // milliseconds that the sender is going to wait
-	// ReplyLimit, if not 0, is the longest reply that the sender has memory for, and allows ForwardDeferred. Only to builds
-	// that know format 5 of batches.
+	Splits    int    // number of splits of the partition known to the sender; at most 14
+	TimeoutMs uint32 // how long the sender will wait
+	// ReplyLimit, if not 0, is the largest reply that the sender has memory for, and allows ForwardDeferred. It
+	// requires batch format 5.
 	ReplyLimit uint32
-	// Term is that of the leader for which a write is meant, which remembers what it answers; 0: any, as from
-	// builds that do not know format 4 of batches. Again, if not 0, is the ID with which it was sent first, at most
-	// AgeMs milliseconds ago.
+	// Term is the term of the leader that a write is addressed to, which caches the reply. 0 means any term, and is
+	// what versions without batch format 4 send. RetryOf, if not 0, is the ID of the first attempt, made at most AgeMs
+	// milliseconds ago.
 	Term, Again, AgeMs uint64
-	Args               [][]byte // the command and its arguments: never empty on arrival
+	Args               [][]byte // command name and arguments; never empty when received
 }
 
-// ForwardStatus says what became of a forwarded command.
+// ForwardStatus is the outcome of a forwarded command.
 type ForwardStatus uint8
 
 // The statuses.
 const (
 	ForwardOK          ForwardStatus = 1 // executed; Reply is set
 	ForwardNotLeader   ForwardStatus = 2 // reserved: no node sends it
-	ForwardNotExecuted ForwardStatus = 3 // certainly not executed
-	ForwardUnknown     ForwardStatus = 4 // executed, or not, or still to be
-	ForwardDeferred    ForwardStatus = 5 // memory was short: Reply is the decimal size of the real reply
+	ForwardNotExecuted ForwardStatus = 3 // not executed
+	ForwardUnknown     ForwardStatus = 4 // may have been executed, or may be later
+	ForwardDeferred    ForwardStatus = 5 // not enough memory; Reply is the decimal size of the real reply
 )
 
-// ForwardReply answers a ForwardRequest.
+// ForwardReply is the response to a ForwardRequest.
 type ForwardReply struct {
 	ID     uint64
 	Status ForwardStatus
 	Hint   cluster.NodeID // reserved for the leader's ID with ForwardNotLeader
 	Reply  []byte         // RESP
-	// Before, Seen and After are the revisions of the partition's state before the command, when it first
-	// read something, and after it, if the request asked for them; else 0.
+	// Before, Seen and After are the partition's revisions before the command, at its first read and after it. They are
+	// 0 unless requested.
 	Before, Seen, After uint64
-	// ReadSet is the encoded set of keys that the command's scripts read, or empty. Only to builds that know format 5 of batches.
+	// ReadSet is the encoded set of keys that the command's scripts read, or empty. It requires batch format 5.
 	ReadSet []byte
-	// Gone, if set, is to be called when the copy of Reply has left the sender's queue. A transport that queues the reply
-	// takes that over and sets it to nil.
+	// OnRelease, if set, must be called when the copy of Reply has left the send queue. A transport that queues the
+	// reply takes on that duty and sets the field to nil.
 	Gone func()
 }
 
-// SnapshotHeader says what a snapshot stream carries.
+// SnapshotHeader describes a snapshot stream.
 type SnapshotHeader struct {
 	Partition uint32 `json:"partition"`
 	From      uint64 `json:"from"`     // replica ID of the sender
@@ -132,8 +120,8 @@ type SnapshotHeader struct {
 	RaftTerm  uint64 `json:"raftTerm"` // the sender's term
 	Term      uint64 `json:"term"`     // of the entry at Index
 	Index     uint64 `json:"index"`    // the last entry that the snapshot covers
-	// Size in bytes, if known beforehand; otherwise 0. It is a hint: how much
-	// really came is checked at the end of the stream.
+	// Size is the size in bytes if known in advance, and 0 otherwise. It is only a hint; the stream's trailer has the
+	// size that is verified.
 	Size int64  `json:"size,omitempty"`
-	Meta []byte `json:"meta,omitempty"` // the caller's
+	Meta []byte `json:"meta,omitempty"` // opaque to the transport
 }

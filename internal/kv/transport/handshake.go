@@ -9,31 +9,30 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Two nodes introduce themselves in HTTP headers, for a stream and for a snapshot
-// alike:
+// Streams and snapshots begin with the same handshake in HTTP headers:
 //
 //	GET /peer/stream HTTP/1.1           HTTP/1.1 101 Switching Protocols
 //	Connection: Upgrade                 Connection: Upgrade
 //	Upgrade: ringkv-peer                Upgrade: ringkv-peer
 //	Ringkv-Protocol: 1                  Ringkv-Protocol: 1
-//	Ringkv-Cluster: 0123456789abcdef    Ringkv-From: <the node that answers>
-//	Ringkv-From: <the node that dials>  Ringkv-Session: <of its process>
-//	Ringkv-To: <the node it expects>
-//	Ringkv-Session: <of its process>
+//	Ringkv-Cluster: 0123456789abcdef    Ringkv-From: <responding node>
+//	Ringkv-From: <dialing node>         Ringkv-Session: <its process>
+//	Ringkv-To: <expected node>
+//	Ringkv-Session: <dialing process>
 //	Ringkv-Attempt: 12
 //
-// Attempts of a process are numbered, so that one that was given up, and is looked
-// at late, does not replace its successor.
+// Each process numbers its attempts, so that an abandoned attempt that is handled late does not replace a newer
+// connection.
 //
-// A refusal has a status and one line of text that says why:
+// A rejection has one of these statuses and a one-line reason:
 //
-//	400  not a peer, or nonsense in a header
-//	403  another cluster, or one of the two belongs to none yet
-//	409  there is a later attempt
-//	421  the address belongs to another node than expected
+//	400  not a peer, or an invalid header
+//	403  different cluster, or either node has no cluster yet
+//	409  superseded by a later attempt
+//	421  the address belongs to a different node
 //	426  no common protocol version
-//	429  too many snapshots under way
-//	503  too many connections, or closing
+//	429  too many concurrent snapshots
+//	503  too many connections, or shutting down
 const (
 	streamPath   = "/peer/stream"
 	snapshotPath = "/peer/snapshot"
@@ -46,13 +45,12 @@ const (
 	headerSession  = "Ringkv-Session"
 	headerAttempt  = "Ringkv-Attempt"
 
-	// protocolVersion is raised when frames or snapshot streams change. A node
-	// that knows several offers all of them, separated by commas, and the one
-	// that answers picks.
+	// protocolVersion is incremented when the frame or snapshot format changes. A dialer that supports several versions
+	// lists them, separated by commas, and the responder chooses.
 	protocolVersion = "1"
 )
 
-// refusal is why a peer is not let in.
+// refusal is a rejected handshake.
 type refusal struct {
 	status int
 	reason string
@@ -64,7 +62,7 @@ func refuse(status int, format string, args ...any) *refusal {
 	return &refusal{status: status, reason: fmt.Sprintf(format, args...)}
 }
 
-// introduce sets the headers of a request to a peer.
+// setHandshakeHeaders sets the headers of a request to a peer.
 func (t *Transport) introduce(h http.Header, to cluster.NodeID) {
 	h.Set(headerProtocol, protocolVersion)
 	h.Set(headerCluster, t.config.ClusterID())
@@ -74,14 +72,14 @@ func (t *Transport) introduce(h http.Header, to cluster.NodeID) {
 	h.Set(headerAttempt, strconv.FormatUint(t.attempts.Add(1), 10))
 }
 
-// caller is who asks for a stream or brings a snapshot.
+// dialerInfo identifies the connection attempt behind a stream or snapshot request.
 type caller struct {
 	node    cluster.NodeID
 	session string
 	attempt uint64
 }
 
-// checkIntroduction returns who asks, or why it is refused.
+// checkHandshake validates the handshake headers and identifies the dialer.
 func (t *Transport) checkIntroduction(h http.Header) (caller, *refusal) {
 	from, why := t.checkIdentities(h)
 	c := caller{node: from, session: h.Get(headerSession)}
@@ -118,7 +116,7 @@ func (t *Transport) checkIdentities(h http.Header) (cluster.NodeID, *refusal) {
 	return from, nil
 }
 
-// answerRefusal tells the one that asks, and the log.
+// writeRefusal sends a rejection to the dialer and logs it.
 func (t *Transport) answerRefusal(w http.ResponseWriter, r *http.Request, from cluster.NodeID, why *refusal) {
 	t.refused.Add(1)
 	if due, held := t.complaints.due(why.reason); due && t.ctx.Err() == nil {

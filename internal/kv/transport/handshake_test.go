@@ -51,7 +51,7 @@ func inCluster(id string) func(*Config) {
 func TestStrangersAreRefusedInClearWords(t *testing.T) {
 	for name, c := range map[string]struct {
 		clusterID string         // of the node that is dialed
-		expect    cluster.NodeID // who the dialer thinks it is
+		expect    cluster.NodeID // the node ID that the dialer expects
 		words     string
 	}{
 		"another cluster":        {"fedcba9876543210", nodeID(2), "this node belongs to cluster fedcba9876543210, not to"},
@@ -107,7 +107,7 @@ func TestMembersUnknownToAnOldMapAreHeard(t *testing.T) {
 
 var attempts atomic.Uint64
 
-// headers returns those of a good request from node 9 to node 1, but for changes.
+// headers returns the headers of a valid request from node 9 to node 1, with changes applied.
 func headers(changes map[string]string) map[string]string {
 	h := map[string]string{
 		"Connection": "Upgrade", "Upgrade": upgradeName, headerProtocol: protocolVersion, headerCluster: testCluster,
@@ -120,8 +120,7 @@ func headers(changes map[string]string) map[string]string {
 	return h
 }
 
-// rawStream sends a request for a stream and returns the connection and the status
-// of the answer.
+// rawStream sends a stream request and returns the connection and the response status.
 func rawStream(t *testing.T, n *testNode, h map[string]string) (net.Conn, int) {
 	conn, err := net.Dial("tcp", n.address())
 	require.NoError(t, err)
@@ -182,8 +181,8 @@ func TestStreamsAreCapped(t *testing.T) {
 	require.Equal(t, http.StatusSwitchingProtocols, rawStatus(t, a, headers(nil)))
 }
 
-// TestNoNodeOfTheLargestClusterIsRefused, whether or not this one has heard of it, and
-// whoever else is there.
+// TestLargestClusterCanConnect checks that no member is rejected, whether or not it is known and regardless of other
+// connections.
 func TestNoNodeOfTheLargestClusterIsRefused(t *testing.T) {
 	const largest = 500 // nodes: see spec.nodes in api/v1alpha1
 	a := New(Config{Self: nodeID(0), ClusterID: func() string { return testCluster }, Logger: slog.New(slog.DiscardHandler),
@@ -191,7 +190,7 @@ func TestNoNodeOfTheLargestClusterIsRefused(t *testing.T) {
 	defer a.Close()
 	enter := func(from, to int) {
 		for i := from; i < to; i++ {
-			for range 2 { // the old connection has not ended yet when the new one comes
+			for range 2 { // the old connection is still open when the new one arrives
 				_, why := a.enter(nodeID(i))
 				require.Nil(t, why, "node %d", i)
 			}
@@ -230,8 +229,8 @@ func TestNewConnectionOfAPeerReplacesTheOld(t *testing.T) {
 	a.waitFor("a message on the new one", func() bool { return len(a.raft) == 1 })
 }
 
-// Whatever a peer sends that is no frame: its connection is cut, nothing of it is
-// handled, and the node goes on.
+// TestGarbageClosesOnlyItsConnection checks that invalid frames close their connection, never reach the handler and
+// leave the node running.
 func TestGarbageCutsItsOwnConnectionOnly(t *testing.T) {
 	checkLeaks(t)
 	a, b := pair(t)
@@ -251,7 +250,7 @@ func TestGarbageCutsItsOwnConnectionOnly(t *testing.T) {
 			h := headers(map[string]string{headerFrom: fmt.Sprintf("%040x", len(bytes))})
 			conn, status := rawStream(t, a, h)
 			require.Equal(t, http.StatusSwitchingProtocols, status)
-			_, _ = conn.Write(bytes) // may be cut meanwhile
+			_, _ = conn.Write(bytes) // the node may close the connection meanwhile
 			require.NoError(t, conn.SetReadDeadline(time.Now().Add(within)))
 			_, err := io.Copy(io.Discard, conn)
 			require.False(t, err != nil && isTimeout(err), "the connection is cut")
@@ -280,7 +279,7 @@ func TestHalfAFrameIsGivenUp(t *testing.T) {
 	a.check(func() { require.Empty(t, a.raft) })
 }
 
-// The node that answers can be hostile, too.
+// TestDialerRejectsInvalidResponses covers a hostile responder.
 func TestAnswersThatAreNoPeers(t *testing.T) {
 	good := "HTTP/1.1 101 x\r\nUpgrade: " + upgradeName + "\r\n" + headerProtocol + ": 1\r\n" + headerSession + ": 0011223344556677\r\n"
 	for name, answer := range map[string]string{
@@ -325,8 +324,8 @@ func TestAnswersThatAreNoPeers(t *testing.T) {
 	}
 }
 
-// FuzzHandshake introduces itself in any words: it is let in or refused, and let in
-// only as a node of this cluster that means this one.
+// FuzzHandshake checks that arbitrary handshake headers are accepted only from a node of this cluster that expects this
+// node.
 func FuzzHandshake(f *testing.F) {
 	good := headers(nil)
 	f.Add(good[headerProtocol], good[headerCluster], good[headerFrom], good[headerTo], good[headerSession], good[headerAttempt])

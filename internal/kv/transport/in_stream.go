@@ -14,19 +14,18 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// inStream is a connection that a peer dialed, on which this node receives. All
-// that it sends back are beats.
+// inStream is a connection dialed by a peer. This node receives on it and sends only heartbeats.
 type inStream struct {
 	p       *peer
 	conn    net.Conn
-	session string // of the process that dialed
-	attempt uint64 // of that process
+	session string // of the dialing process
+	attempt uint64 // attempt number within that session
 	since   time.Time
-	secure  bool          // it has TLS
-	done    chan struct{} // closed when nothing of it will be handled any more
+	secure  bool          // uses TLS
+	done    chan struct{} // closed after the last frame is handled
 }
 
-// serveStream answers GET /peer/stream.
+// serveStream handles GET /peer/stream.
 func (t *Transport) serveStream(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet || !strings.EqualFold(r.Header.Get("Upgrade"), upgradeName) {
 		t.answerRefusal(w, r, "", refuse(http.StatusBadRequest, "%s requires GET with Upgrade: %s", streamPath, upgradeName))
@@ -61,10 +60,10 @@ func (t *Transport) serveStream(w http.ResponseWriter, r *http.Request) {
 	s.run(rw.Reader)
 }
 
-// maxInside bounds the connections from one node: one works, and those before it end.
+// maxInboundPerPeer bounds the connections from one node: the active one and older ones that are closing.
 const maxInside = 8
 
-// enter makes room for a connection from a peer, or says why there is none.
+// admitInbound counts a new connection from a peer, or rejects it if a limit is reached.
 func (t *Transport) enter(from cluster.NodeID) (*peer, *refusal) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -85,7 +84,7 @@ func (t *Transport) enter(from cluster.NodeID) (*peer, *refusal) {
 	return p, nil
 }
 
-// strangersLocked counts the connections from nodes that SetPeers does not name.
+// unknownInboundLocked counts the connections from nodes not passed to SetPeers.
 func (t *Transport) strangersLocked() int {
 	strangers := 0
 	for _, p := range t.peers {
@@ -135,7 +134,7 @@ func (s *inStream) run(r *bufio.Reader) {
 	}
 }
 
-// welcome answers the handshake. From here on the connection speaks frames.
+// acceptHandshake sends the handshake response, after which the connection carries frames.
 func (s *inStream) welcome() error {
 	t := s.p.t
 	if err := s.conn.SetDeadline(time.Now().Add(t.config.Timing.HandshakeTimeout)); err != nil {
@@ -153,7 +152,7 @@ func (s *inStream) welcome() error {
 	return s.conn.SetDeadline(time.Time{})
 }
 
-// beat tells the peer that this node lives, until the stream ends.
+// sendHeartbeats sends heartbeat frames until the stream ends.
 func (s *inStream) beat(ended <-chan struct{}) {
 	t := &s.p.t.config.Timing
 	ticker := time.NewTicker(t.BeatInterval)
@@ -177,10 +176,10 @@ func (s *inStream) beat(ended <-chan struct{}) {
 	}
 }
 
-// receive handles frames until there is one that cannot be read.
+// receive handles frames until reading or decoding fails.
 func (s *inStream) receive(r *bufio.Reader) error {
 	live := io.Reader(&liveReader{conn: s.conn, dead: s.p.t.config.Timing.DeadAfter, count: &s.p.counters.bytesReceived})
-	if n := r.Buffered(); n > 0 { // came together with the handshake
+	if n := r.Buffered(); n > 0 { // bytes that arrived with the handshake
 		early, err := r.Peek(n)
 		if err != nil {
 			return err
@@ -214,8 +213,7 @@ func (s *inStream) handle(d *raftDecoder, f frameHeader, payload []byte) (aliase
 	return deliver(h, from, d, f, payload)
 }
 
-// deliver gives what a frame carries to a handler, and tells whether it may keep
-// parts of the payload.
+// deliver decodes a frame and passes its records to h. It reports whether they alias the payload.
 func deliver(h Handler, from cluster.NodeID, d *raftDecoder, f frameHeader, payload []byte) (aliased bool, err error) {
 	switch f.typ {
 	case frameBeat:

@@ -6,37 +6,34 @@ import (
 	"time"
 )
 
-// A lane is the queue of one kind of record for one peer. Records are encoded as
-// they are queued, into the frames that will leave: so the bound in bytes is
-// exact, nothing of the caller's is kept, and the writer only has to seal and
-// write. The peer's mutex guards it.
+// sendQueue queues records of one type for one peer. Records are encoded directly into their frames, so the byte limit
+// is exact, no caller memory is retained, and the writer only has to seal and write. It is guarded by peer.mu.
 type lane struct {
 	typ      frameType
 	maxBytes int
 	maxCount int
 
-	frames []*frame // the last one takes more records until it is full
+	frames []*frame // records are appended to the last one
 	bytes  int      // queued or being written
 	count  int      // records queued or being written
 	since  time.Time
 }
 
-// frame is a frame being filled. Its buffer starts with room for the header.
+// frame is an outgoing frame under construction. Its buffer starts with space for the header.
 type frame struct {
 	typ     frameType
 	buf     []byte
 	records int
-	items   int      // what the receiver bounds apart from bytes: entries, arguments
+	items   int      // entries or arguments, which the receiver also limits
 	gone    []func() // see ForwardReply.Gone
 }
 
-// Frames are closed at these numbers, far below what a receiver takes.
+// A frame is closed at these counts, well below the receiver's limits.
 const (
 	targetFrameRecords = 4096
 	targetFrameItems   = 1 << 14
 
-	// A record that joins a frame which is just not closed must fit what the
-	// receiver takes.
+	// A record added to an almost closed frame must not exceed the receiver's limits.
 	maxRecordEntries = maxFrameEntries - targetFrameItems
 	maxRecordArgs    = maxFrameArgs - targetFrameItems
 )
@@ -50,7 +47,7 @@ func newFrame(typ frameType) *frame {
 	return f
 }
 
-// free gives a frame back that has been written.
+// free runs the frame's release callbacks and returns it to the pool.
 func (f *frame) free() {
 	for _, gone := range f.gone {
 		gone()
@@ -65,11 +62,11 @@ func (f *frame) closed() bool {
 	return len(f.buf) >= targetFrameBytes || f.records >= targetFrameRecords || f.items >= targetFrameItems
 }
 
-// full tells whether the next record must stay outside. The one that passes the bound in
-// bytes is the last: a large one would never find the queue of a busy peer empty.
+// full reports whether the queue rejects further records. The record that crosses the byte limit is accepted, because a
+// large one would otherwise never fit in a busy peer's queue.
 func (l *lane) full() bool { return l.count >= l.maxCount || l.bytes >= l.maxBytes }
 
-// room returns the frame that takes a record of at most size bytes next.
+// frameFor returns the frame to which a record of at most size bytes should be appended.
 func (l *lane) room(size int) *frame {
 	var f *frame
 	if n := len(l.frames); n > 0 {
@@ -82,13 +79,13 @@ func (l *lane) room(size int) *frame {
 		}
 		l.frames = append(l.frames, f)
 	}
-	if size > targetFrameBytes/4 { // smaller ones let append grow in its own steps
+	if size > targetFrameBytes/4 { // for smaller records, append's growth is enough
 		f.buf = slices.Grow(f.buf, size)
 	}
 	return f
 }
 
-// add counts a record that was appended to f, which had before bytes.
+// add accounts for a record appended to f, whose previous length was before.
 func (l *lane) add(f *frame, before, items int) {
 	f.records++
 	f.items += items
@@ -96,7 +93,7 @@ func (l *lane) add(f *frame, before, items int) {
 	l.bytes += len(f.buf) - before
 }
 
-// take moves frames of up to about max bytes to dst. They count until release.
+// take moves up to about max bytes of frames to dst. They count against the limits until release.
 func (l *lane) take(dst []*frame, max int) []*frame {
 	n, size := 0, 0
 	for n < len(l.frames) && (n == 0 || size < max) {
@@ -106,19 +103,18 @@ func (l *lane) take(dst []*frame, max int) []*frame {
 	dst = append(dst, l.frames[:n]...)
 	l.frames = slices.Delete(l.frames, 0, n)
 	if len(l.frames) > 0 {
-		l.since = time.Now() // what is left has just been passed over
+		l.since = time.Now() // restart the age of the remaining frames
 	}
 	return dst
 }
 
-// release stops counting a frame that was taken.
+// release removes a taken frame from the queue's totals.
 func (l *lane) release(f *frame) {
 	l.count -= f.records
 	l.bytes -= len(f.buf) - frameHeaderBytes
 }
 
-// clear empties the lane of what was not taken and returns how many records
-// that were.
+// clear drops the frames that were not taken and returns the number of records in them.
 func (l *lane) clear() int {
 	dropped := 0
 	for _, f := range l.frames {

@@ -7,10 +7,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// News of leaders are rare: a record is a JSON array of cluster.Leadership.
+// Leader announcements are rare, so a record is simply a JSON array of cluster.Leadership.
 //
 //	+-----------------------+
-//	| news                  |
+//	| JSON                  |
 //	+-----------------------+
 //	  uvarint length, bytes
 
@@ -22,7 +22,7 @@ func appendLeading(dst []byte, news []cluster.Leadership) ([]byte, error) {
 	return appendBytes(dst, b), nil
 }
 
-// decodeLeading returns the news of a frame, which share nothing with it.
+// decodeLeaderships decodes the announcements in a frame. They do not alias the payload.
 func decodeLeading(payload []byte, count int) ([]cluster.Leadership, error) {
 	c := cursor{b: payload}
 	var all []cluster.Leadership

@@ -25,7 +25,7 @@ func TestForwardWithoutAConnectionDoesNotLeave(t *testing.T) {
 	a, b := newTestNode(t, 1), newTestNode(t, 2)
 	require.ErrorIs(t, a.SendForward(b.id, request(1)), ErrNotConnected, "a node it never heard of")
 
-	// A way there alone is not enough: the reply needs the way back.
+	// The outbound connection is not enough, because the reply needs the inbound one.
 	a.SetPeers(map[cluster.NodeID]string{b.id: b.address()})
 	a.waitFor("connection", func() bool { return len(a.connected) == 1 })
 	require.ErrorIs(t, a.SendForward(b.id, request(1)), ErrNotConnected)
@@ -50,7 +50,7 @@ func TestRestartedPeerIsReachedAtOnce(t *testing.T) {
 	before := a.Stats().Peers[b.id].Connects
 	b.restart()
 	a.waitFor("the break", func() bool { return len(a.unreachable) == 1 })
-	// Its backoff would hold a back for an hour, but b comes by itself.
+	// a's backoff is an hour, but b dials it first.
 	start := time.Now()
 	b.SetPeers(map[cluster.NodeID]string{a.id: a.address()})
 	a.waitLinked(b)
@@ -134,7 +134,7 @@ func TestIdleLinkStaysUp(t *testing.T) {
 	checkLeaks(t)
 	a, b := pair(t, func(c *Config) { c.Timing.DeadAfter = 2 * time.Second })
 	idle := time.NewTimer(5 * time.Second)
-	<-idle.C // the promise is about time that passes
+	<-idle.C // the test is about elapsed time
 	a.check(func() { require.Empty(t, a.unreachable) })
 	b.check(func() { require.Empty(t, b.unreachable) })
 	require.EqualValues(t, 1, a.Stats().Peers[b.id].Connects)
@@ -152,7 +152,7 @@ func TestFullQueueDropsAndRefuses(t *testing.T) {
 	t.Cleanup(func() { close(hold) })
 
 	t.Run("Raft messages", func(t *testing.T) {
-		p.mu.Lock() // nothing leaves meanwhile
+		p.mu.Lock() // keep the writer from draining the queue
 		l := &p.lanes[frameRaft]
 		msgs := make([]Message, 5000)
 		for i := range msgs {
@@ -166,11 +166,11 @@ func TestFullQueueDropsAndRefuses(t *testing.T) {
 		require.NotZero(t, dropped)
 		b.waitFor("the rest", func() bool { return len(b.raft) == 5000-int(dropped) })
 		b.check(func() {
-			for i := range b.raft { // the first ones stayed, in order
+			for i := range b.raft { // the first messages were kept, in order
 				require.EqualValues(t, i, b.raft[i].SentAt)
 			}
 		})
-		require.Eventually(t, func() bool { // the sender counts what has left a little after it has arrived
+		require.Eventually(t, func() bool { // the sender's counters lag slightly behind delivery
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			return l.bytes == 0 && l.count == 0
@@ -194,7 +194,7 @@ func TestFullQueueDropsAndRefuses(t *testing.T) {
 	})
 }
 
-// TestALargeRecordFindsRoomBehindASmallOne: the queue of a busy peer is never empty.
+// TestLargeRecordFitsBehindSmallOne matters because a busy peer's queue is never empty.
 func TestALargeRecordFindsRoomBehindASmallOne(t *testing.T) {
 	l := lane{typ: frameReplies, maxBytes: 100, maxCount: 10}
 	put := func(size int) {
@@ -240,7 +240,7 @@ func TestOldMessagesAreNotSentAfterAnOutage(t *testing.T) {
 	introduceAll(a, b)
 	a.Send(b.id, []Message{heartbeat(1)})
 	old := time.NewTimer(staleAfter + 10*time.Millisecond)
-	<-old.C // the promise is about time that passes
+	<-old.C // the test is about elapsed time
 	a.Send(b.id, []Message{heartbeat(2), heartbeat(3)})
 	cut.refuseDials(nil)
 	b.waitFor("the new messages", func() bool { return len(b.raft) == 2 })
@@ -255,21 +255,21 @@ func TestPeersFollowTheMap(t *testing.T) {
 	a.waitLinked(b)
 	a.waitLinked(c)
 
-	// A peer that leaves is not dialed any more.
+	// A removed peer is no longer dialed.
 	a.SetPeers(map[cluster.NodeID]string{c.id: c.address()})
 	a.waitFor("the end of the connection", func() bool { return len(a.unreachable) == 1 })
 	a.check(func() { require.Equal(t, []cluster.NodeID{b.id}, a.unreachable) })
 	a.Send(b.id, []Message{heartbeat(1)})
 	require.ErrorIs(t, a.SendForward(b.id, request(1)), ErrNotConnected)
 
-	// One that comes back at another address is found there.
+	// A peer that is added again is dialed at its new address.
 	b.close()
 	b.start("127.0.0.1:0")
 	b.SetPeers(map[cluster.NodeID]string{a.id: a.address()})
 	a.SetPeers(map[cluster.NodeID]string{c.id: c.address(), b.id: b.address()})
 	a.waitLinked(b)
 
-	// One that moves is followed.
+	// A peer whose address changes is redialed.
 	old := b.address()
 	b.close()
 	b.start("127.0.0.1:0")
@@ -284,7 +284,7 @@ func TestPeerIsFoundWhereItDialsFrom(t *testing.T) {
 	checkLeaks(t)
 	a, b := newTestNode(t, 1), newTestNode(t, 2)
 	_, port := splitAddress(t, b.address())
-	// The name leads nowhere yet, as that of a pod that just got a new IP address.
+	// The name does not resolve yet, as for a pod with a new IP address.
 	a.SetPeers(map[cluster.NodeID]string{b.id: "restarted-pod.invalid:" + port})
 	b.SetPeers(map[cluster.NodeID]string{a.id: a.address()})
 	a.waitLinked(b)
@@ -295,8 +295,8 @@ func TestPeerIsFoundWhereItDialsFrom(t *testing.T) {
 	require.NoError(t, a.SendSnapshot(t.Context(), b.id, testHeader, bytes.NewReader(nil)))
 }
 
-// The peer may know that both connections are up before this side does: what it
-// asks then is answered once this side has caught up.
+// The peer may see both connections up before this side does. Its requests must be answered once this side has caught
+// up.
 func TestReplyWaitsForAConnectionThatIsBeingMade(t *testing.T) {
 	checkLeaks(t)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -307,7 +307,7 @@ func TestReplyWaitsForAConnectionThatIsBeingMade(t *testing.T) {
 		a.SendForwardReply(from, &ForwardReply{ID: r.ID, Status: ForwardOK})
 	})
 	a.SetPeers(map[cluster.NodeID]string{nodeID(9): listener.Addr().String()})
-	back, err := listener.Accept() // a waits for the answer to its handshake
+	back, err := listener.Accept() // a is waiting for the handshake response
 	require.NoError(t, err)
 	defer back.Close()
 	there, _ := rawStream(t, a, headers(nil))

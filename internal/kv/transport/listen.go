@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// Listen makes a listener of the peer port take connections with TLS and without: the first
-// byte tells them apart. An http.Server on it finds out about TLS from Request.TLS. Whoever
-// does not get through the handshake within a few seconds is not heard of.
+// Listen wraps the peer port's listener so that it accepts both TLS and plaintext connections, distinguished by their
+// first byte. An http.Server on it sees the difference in Request.TLS. Connections that do not complete the handshake
+// within a few seconds are dropped.
 func Listen(l net.Listener, config *tls.Config, logger *slog.Logger) net.Listener {
 	s := &sorter{Listener: l, config: config, logger: logger, sorted: make(chan accepted)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -19,10 +19,10 @@ func Listen(l net.Listener, config *tls.Config, logger *slog.Logger) net.Listene
 	return s
 }
 
-// greetingTimeout bounds the time from connecting to the end of the handshake.
+// negotiateTimeout bounds the time from accepting a connection to the end of the TLS handshake.
 const greetingTimeout = 5 * time.Second
 
-// recordTypeHandshake is the first byte of TLS. HTTP begins with a letter.
+// recordTypeHandshake is the first byte of a TLS connection. HTTP begins with a letter.
 const recordTypeHandshake = 0x16
 
 type sorter struct {
@@ -31,7 +31,7 @@ type sorter struct {
 	logger     *slog.Logger
 	complaints complaints
 	sorted     chan accepted
-	ctx        context.Context // ends with Close
+	ctx        context.Context // canceled by Close
 	cancel     context.CancelFunc
 }
 
@@ -56,8 +56,8 @@ func (s *sorter) Close() error {
 	return s.Listener.Close()
 }
 
-// run accepts connections, each of which greets on a goroutine of its own. Errors are the
-// server's: it knows which ones pass.
+// run accepts connections and negotiates each on its own goroutine. Accept errors are passed to the server, which
+// decides whether to retry.
 func (s *sorter) run() {
 	for s.ctx.Err() == nil {
 		conn, err := s.Listener.Accept()
@@ -69,7 +69,7 @@ func (s *sorter) run() {
 	}
 }
 
-// hand gives the server a connection or an error, if it still wants one.
+// deliver passes a connection or error to Accept, unless the listener is closed.
 func (s *sorter) hand(a accepted) {
 	select {
 	case s.sorted <- a:
@@ -93,7 +93,7 @@ func (s *sorter) sort(conn net.Conn) {
 	s.hand(accepted{conn: greeted})
 }
 
-// errSilent: nothing was said. Probes of a port do that.
+// errNoData means that the client sent nothing, as port probes do.
 var errSilent = errors.New("the client sent no data")
 
 func (s *sorter) greet(conn net.Conn) (net.Conn, error) {
@@ -115,10 +115,10 @@ func (s *sorter) greet(conn net.Conn) (net.Conn, error) {
 	return greeted, conn.SetDeadline(time.Time{})
 }
 
-// begun is a connection of which the first byte was read.
+// peekedConn is a connection whose first byte has already been read.
 type begun struct {
 	net.Conn
-	first []byte // not given to a reader yet
+	first []byte // nil once returned by Read
 }
 
 // Read implements net.Conn.
@@ -130,5 +130,5 @@ func (b *begun) Read(p []byte) (int, error) {
 	return b.Conn.Read(p)
 }
 
-// NetConn returns the connection below.
+// NetConn returns the underlying connection.
 func (b *begun) NetConn() net.Conn { return b.Conn }

@@ -8,19 +8,18 @@ import (
 	"time"
 )
 
-// liveReader reads a connection, and gives it up when nothing arrives for too
-// long, within a frame or between two.
+// idleTimeoutReader reads from a connection and fails if no data arrives within the timeout, whether inside a frame or
+// between frames.
 type liveReader struct {
 	conn  net.Conn
-	dead  time.Duration  // 0: whoever holds the connection sets the deadline
-	count *atomic.Uint64 // of bytes; may be nil
+	dead  time.Duration  // 0: the caller manages the deadline
+	count *atomic.Uint64 // bytes read; may be nil
 }
 
 // Read implements io.Reader.
 //
-// A process that was stopped or starved for a while finds its deadline passed
-// although the peer spoke all the time. So silence is believed only when a second,
-// short look finds nothing either.
+// A process that was stopped or starved finds its deadline expired even though the peer kept sending. A timeout is
+// therefore reported only if a second, short read also times out.
 func (r *liveReader) Read(b []byte) (int, error) {
 	if r.dead == 0 {
 		return r.conn.Read(b)

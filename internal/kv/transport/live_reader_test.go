@@ -9,10 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// scriptedConn answers each Read with the next of its results.
+// scriptedConn returns the next scripted result from each Read.
 type scriptedConn struct {
 	net.Conn
-	results []error // nil: a byte
+	results []error // nil: return one byte
 	waited  time.Duration
 }
 

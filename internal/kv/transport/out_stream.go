@@ -10,24 +10,22 @@ import (
 	"time"
 )
 
-// outStream is an established connection to a peer, on which this node sends. The
-// only thing that comes back on it are beats.
+// outStream is an established connection to a peer. This node sends on it and receives only heartbeats.
 type outStream struct {
 	p       *peer
 	conn    net.Conn
 	live    *liveReader
-	r       *bufio.Reader // of live
-	session string        // of the process that answered
+	r       *bufio.Reader // wraps idleReader
+	session string        // of the responding process
 	since   time.Time
-	secure  bool   // it has TLS
-	packed  []byte // memory for small frames that leave together; used with TLS
+	secure  bool   // uses TLS
+	packed  []byte // buffer for coalescing small frames under TLS
 }
 
-// maxWriteBytes bounds what one write takes from a lane, so that a long queue of
-// one kind does not hold back another.
+// maxWriteBytes bounds how much one write takes from each queue, so that a long queue does not delay the others.
 const maxWriteBytes = 1 << 20
 
-// run sends until the connection breaks or ctx ends, and returns why.
+// run sends until the connection breaks or ctx is done, and returns the cause.
 func (s *outStream) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -48,7 +46,7 @@ func (s *outStream) run(ctx context.Context) error {
 	return err
 }
 
-// listen returns when the peer has been silent for too long, or closed.
+// readHeartbeats returns when the peer times out or closes the connection.
 func (s *outStream) listen() error {
 	s.live.dead = s.p.t.config.Timing.DeadAfter
 	header := make([]byte, frameHeaderBytes)
@@ -66,7 +64,7 @@ func (s *outStream) listen() error {
 	}
 }
 
-// write sends what is queued, and beats.
+// write sends queued frames and heartbeats.
 func (s *outStream) write(ctx context.Context) error {
 	beat := time.NewTicker(s.p.t.config.Timing.BeatInterval)
 	defer beat.Stop()
@@ -79,7 +77,7 @@ func (s *outStream) write(ctx context.Context) error {
 			case <-ctx.Done():
 				return context.Cause(ctx)
 			case <-s.p.wake:
-				runtime.Gosched() // as many as can run may share the write
+				runtime.Gosched() // let other runnable senders join this write
 				continue
 			case <-beat.C:
 				frames = append(frames, newFrame(frameBeat))
@@ -92,14 +90,14 @@ func (s *outStream) write(ctx context.Context) error {
 		frames = frames[:0]
 		if err != nil {
 			if ctx.Err() != nil {
-				return context.Cause(ctx) // why the connection was closed under this write
+				return context.Cause(ctx) // the reason the connection was closed
 			}
 			return fmt.Errorf("send: %w", err)
 		}
 	}
 }
 
-// writeFrames seals and writes frames in one go. It returns buffers for the next.
+// writeFrames seals frames and sends them in one write. It returns buffers for reuse.
 func (s *outStream) writeFrames(buffers net.Buffers, frames []*frame) (net.Buffers, error) {
 	for _, f := range frames {
 		sealFrame(f.buf, f.typ, f.records)
@@ -115,10 +113,10 @@ func (s *outStream) writeFrames(buffers net.Buffers, frames []*frame) (net.Buffe
 	return buffers, err
 }
 
-// maxTLSRecord is how much TLS seals at once.
+// maxTLSRecord is the largest TLS record payload.
 const maxTLSRecord = 16 << 10
 
-// pack joins small buffers: to TLS each one is a record, and a write, of its own.
+// pack coalesces small buffers, because TLS makes a separate record and write for each.
 func (s *outStream) pack(buffers net.Buffers) net.Buffers {
 	size := 0
 	for _, b := range buffers {
@@ -135,7 +133,7 @@ func (s *outStream) pack(buffers net.Buffers) net.Buffers {
 	return append(buffers[:0], s.packed)
 }
 
-// takeFrames takes from each lane what the next write carries.
+// takeFrames takes the frames for the next write from all queues.
 func (p *peer) takeFrames(dst []*frame) []*frame {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -145,7 +143,7 @@ func (p *peer) takeFrames(dst []*frame) []*frame {
 	return dst
 }
 
-// releaseFrames counts frames as sent, or lost, and gives them back.
+// releaseFrames counts frames as sent or dropped and frees them.
 func (p *peer) releaseFrames(frames []*frame, err error) {
 	p.mu.Lock()
 	for _, f := range frames {

@@ -12,30 +12,30 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// peer is what a node has with one other node: queues, the connection to it,
-// which this node dials, and the connection from it, which the other one dialed.
+// peer holds the send queues and both connections for one remote node: the outbound one, dialed by this node, and the
+// inbound one, dialed by the peer.
 //
-// A request goes out on the first and its reply comes back on the second. So
-// requests are taken only while both are up and end in the same process over
-// there (linked), and when either breaks, what became of them is unknown.
+// A request is sent on the outbound connection and its reply arrives on the inbound one. Requests are therefore
+// accepted only while both are up and lead to the same remote process (see linked). If either breaks, their outcome is
+// unknown.
 type peer struct {
 	t          *Transport
 	id         cluster.NodeID
 	counters   peerCounters
-	complaints complaints    // of this node as the one that dials
-	wake       chan struct{} // holds a token when a lane has something
-	kick       chan struct{} // holds a token when dialing is worth a try at once
+	complaints complaints    // for dial failures
+	wake       chan struct{} // signaled when a queue has data
+	kick       chan struct{} // signaled to skip the dial backoff
 
 	mu      sync.Mutex
-	address string             // "" while SetPeers does not name the peer; guarded by mu, as all below
-	stop    context.CancelFunc // ends the dialing
-	stopped chan struct{}      // closed when the dialing has ended; nil if never begun
+	address string             // "" unless listed in SetPeers; guarded by mu, like all fields below
+	stop    context.CancelFunc // stops dialLoop
+	stopped chan struct{}      // closed when dialLoop has returned; nil if never started
 	lanes   [frameTypes]lane   // by frame type
-	out     *outStream         // nil while there is none
-	in      *inStream          // nil while there is none
-	latest  caller             // the last attempt of the peer to connect
-	inside  int                // connections from the peer, those that come and go included
-	told    bool               // the handler knows that the link broke, and no request was taken since
+	out     *outStream         // nil if down
+	in      *inStream          // nil if down
+	latest  caller             // the peer's latest connection attempt
+	inside  int                // inbound connections, including those opening or closing
+	told    bool               // Unreachable was called and no request was accepted since
 }
 
 func newPeer(t *Transport, id cluster.NodeID) *peer {
@@ -50,8 +50,8 @@ func newPeer(t *Transport, id cluster.NodeID) *peer {
 	return p
 }
 
-// setAddress starts, moves or, with an empty address, ends the dialing.
-// Transport.mu is held, so calls do not overlap.
+// setAddress starts dialing a new address, or stops dialing if address is empty. The caller holds Transport.mu, so
+// calls do not overlap.
 func (p *peer) setAddress(address string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -71,7 +71,7 @@ func (p *peer) setAddress(address string) {
 	ctx, cancel := context.WithCancel(p.t.ctx)
 	done := make(chan struct{})
 	p.stop, p.stopped = cancel, done
-	p.t.tasks.Go(func() { // Transport.mu is held and it is not closed
+	p.t.tasks.Go(func() { // safe: Transport.mu is held and the transport is open
 		defer close(done)
 		defer cancel()
 		if before != nil {
@@ -81,33 +81,33 @@ func (p *peer) setAddress(address string) {
 	})
 }
 
-// idle tells whether nothing needs the peer any more.
+// idle reports whether the peer is unlisted and has no inbound connections.
 func (p *peer) idle() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.address == "" && p.inside == 0
 }
 
-// entering counts connections from the peer that are being set up, are up or end.
+// addInbound adjusts the count of inbound connections by n.
 func (p *peer) entering(n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.inside += n
 }
 
-// connections returns how many there are from the peer, and whether SetPeers names it.
+// connections returns the number of inbound connections and whether the peer is listed in SetPeers.
 func (p *peer) connections() (n int, named bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.inside, p.address != ""
 }
 
-// linked tells whether requests can go out and replies come back. p.mu is held.
+// linked reports whether requests can be sent and replies received. p.mu must be held.
 func (p *peer) linked() bool {
 	return p.out != nil && p.in != nil && p.out.session == p.in.session
 }
 
-// setOut notes that the connection to the peer is up.
+// setOut records that the outbound connection is up.
 func (p *peer) setOut(s *outStream) {
 	p.mu.Lock()
 	p.out, p.told = s, false
@@ -116,7 +116,7 @@ func (p *peer) setOut(s *outStream) {
 	p.counters.connects.Add(1)
 }
 
-// clearOut notes that the connection to the peer broke.
+// clearOut records that the outbound connection broke.
 func (p *peer) clearOut() {
 	p.mu.Lock()
 	tell := !p.told
@@ -131,9 +131,8 @@ func (p *peer) clearOut() {
 	}
 }
 
-// setIn notes that the peer has connected. Another connection from it that is
-// still there is a dead one, and is closed; what has arrived on it is handled
-// before anything of the new one. It returns false if that other one is younger.
+// setIn makes s the inbound connection. An existing one is stale: setIn closes it and waits until its frames are
+// handled, which preserves ordering. It returns false if the existing connection is the newer one.
 func (p *peer) setIn(s *inStream) bool {
 	p.mu.Lock()
 	for p.in != nil {
@@ -154,14 +153,13 @@ func (p *peer) setIn(s *inStream) bool {
 	p.securePlain()
 	p.mu.Unlock()
 	select {
-	case p.kick <- struct{}{}: // it lives: dial it now, whatever the backoff says
+	case p.kick <- struct{}{}: // the peer is up, so skip the backoff
 	default:
 	}
 	return true
 }
 
-// isLatest tells whether the peer has not come with a later attempt to connect
-// before, and remembers this one.
+// isLatest records a connection attempt and reports whether it is the peer's latest.
 func (p *peer) isLatest(c caller) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -172,7 +170,7 @@ func (p *peer) isLatest(c caller) bool {
 	return true
 }
 
-// clearIn notes that a connection from the peer broke.
+// clearIn records that an inbound connection broke.
 func (p *peer) clearIn(s *inStream) {
 	p.mu.Lock()
 	if p.in != s {
@@ -192,16 +190,15 @@ func (p *peer) clearIn(s *inStream) {
 	}
 }
 
-// dropRequests empties the lanes that a broken link makes pointless. Both sides
-// know: here through Unreachable, there too. p.mu is held.
+// dropRequests discards the queued requests and replies after the link broke. Both nodes learn of the break through
+// Unreachable. p.mu must be held.
 func (p *peer) dropRequests() {
 	p.lanes[frameRequests].clear()
 	p.counters.repliesDropped.Add(uint64(p.lanes[frameReplies].clear()))
 }
 
-// observed returns where the peer was last seen dialing from, with the port of
-// address, or "" if it is not connected: when a pod has come back with another IP
-// address, its name may lead to the old one for a while.
+// observedAddress returns the source host of the inbound connection with the port of address, or "" if there is no such
+// connection. It helps when a pod has a new IP address and DNS still returns the old one.
 func (p *peer) observed(address string) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -232,7 +229,7 @@ func (p *peer) wakeWriter() {
 	}
 }
 
-// staleAfter is how long Raft messages wait for a connection that is not there.
+// staleAfter is how long Raft messages stay queued without a connection.
 const staleAfter = 500 * time.Millisecond
 
 func (p *peer) sendRaft(msgs []Message) {
@@ -255,7 +252,7 @@ func (p *peer) sendRaft(msgs []Message) {
 		f := l.room(size)
 		before := len(f.buf)
 		buf, err := appendRaft(f.buf, m)
-		if err != nil { // protobuf that does not encode: nothing that the library makes
+		if err != nil { // cannot happen for messages created by raft
 			f.buf = f.buf[:before]
 			dropped++
 			continue
@@ -270,7 +267,7 @@ func (p *peer) sendRaft(msgs []Message) {
 	p.wakeWriter()
 }
 
-// fits tells whether a message of that size is within what a receiver takes.
+// fits reports whether a message of the given size is within the receiver's limits.
 func fits(m *raftpb.Message, size int) bool {
 	if !isCompact(m) {
 		return size <= maxProtobufBytes
@@ -311,8 +308,8 @@ func (p *peer) queueForward(req *ForwardRequest) error {
 
 func (p *peer) sendReply(reply *ForwardReply) {
 	p.mu.Lock()
-	// The peer may count on a connection that this side has not taken up yet, so
-	// a reply waits for one as long as the peer's own connection is there.
+	// The peer may consider the link up before this side has finished its handshake, so replies are queued as long as
+	// the inbound connection exists.
 	if p.address == "" || p.out == nil && p.in == nil {
 		p.mu.Unlock()
 		p.counters.repliesDropped.Add(1)
@@ -336,7 +333,7 @@ func (p *peer) sendReply(reply *ForwardReply) {
 	p.wakeWriter()
 }
 
-// newsPerRecord keeps a record of news far below maxLeadingBytes.
+// leadershipsPerRecord keeps a record well below maxLeadershipFrameBytes.
 const newsPerRecord = 128
 
 func (p *peer) sendLeading(news []cluster.Leadership) {
@@ -353,7 +350,7 @@ func (p *peer) queueLeading(news []cluster.Leadership) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	l := &p.lanes[frameLeading]
-	size := 512 * len(news) // about: only the bound of the queue depends on it
+	size := 512 * len(news) // an estimate is enough here
 	if p.out == nil || l.full() {
 		return nil
 	}

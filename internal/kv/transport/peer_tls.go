@@ -1,14 +1,14 @@
 package transport
 
-// securePlain ends the connection to the peer if it has no TLS and the same process over
-// there has just shown that it can: the next one will have it. p.mu is held.
+// upgradeToTLS closes a plaintext outbound connection if the same remote process has connected with TLS, so that it is
+// redialed with TLS. p.mu must be held.
 func (p *peer) securePlain() {
 	if p.t.config.TLS != nil && p.linked() && p.in.secure && !p.out.secure {
 		p.out.conn.Close()
 	}
 }
 
-// endPlain ends the connections that have no TLS.
+// closePlaintext closes the connections that do not use TLS.
 func (p *peer) endPlain() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -20,7 +20,7 @@ func (p *peer) endPlain() {
 	}
 }
 
-// plain counts the connections that have no TLS.
+// plaintextConns counts the connections that do not use TLS.
 func (p *peer) plain() (n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

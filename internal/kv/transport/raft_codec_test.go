@@ -13,7 +13,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// anyMessage draws a message of any form, with every field set or not.
+// anyMessage generates a message of either form with random fields set.
 func anyMessage(t *rapid.T) Message {
 	number := func(name string) *uint64 {
 		return rapid.Ptr(rapid.OneOf(rapid.Uint64Range(0, 300), rapid.Uint64()), true).Draw(t, name)
@@ -66,7 +66,7 @@ func requireSame(t require.TestingT, want, got []Message) {
 }
 
 func TestMessagesComeOutAsTheyWentIn(t *testing.T) {
-	var d raftDecoder // one for all, as in a stream
+	var d raftDecoder // shared, as in a stream
 	rapid.Check(t, func(t *rapid.T) {
 		want := rapid.SliceOfN(rapid.Custom(anyMessage), 0, 100).Draw(t, "messages")
 		payload := encodeAll(t, want)
@@ -132,7 +132,7 @@ func TestRaftPayloadsThatAreRefused(t *testing.T) {
 	}
 }
 
-// What a frame costs in memory stays in proportion, whatever its bytes claim.
+// Decoding must allocate in proportion to the frame size, whatever counts the frame claims.
 func TestHostilePayloadsCostBoundedMemory(t *testing.T) {
 	smallest := []byte{0, formCompact, 0, 0, 0}
 	manyEntries := append([]byte{0, formCompact, 3, 0, 8}, binary.AppendUvarint(nil, 8<<20)...)
@@ -166,7 +166,7 @@ func FuzzRaftDecoder(f *testing.F) {
 	f.Add(encodeAll(f, []Message{{Partition: 3, Raft: &raftpb.Message{Snapshot: &raftpb.Snapshot{Data: []byte("x")}}}}), 1)
 	f.Fuzz(func(t *testing.T, payload []byte, count int) {
 		if count < 0 || count > maxFrameRecords {
-			return // refused with the header
+			return // rejected by the frame header check
 		}
 		var d raftDecoder
 		msgs, _, err := d.decode(payload, count)
@@ -179,7 +179,7 @@ func FuzzRaftDecoder(f *testing.F) {
 	})
 }
 
-// Whatever the library's own encoding can say survives ours.
+// Any message that raft's protobuf encoding can represent must round-trip through ours.
 func FuzzRaftMessage(f *testing.F) {
 	members := &raftpb.ConfState{Voters: []uint64{1, 2}, VotersOutgoing: []uint64{1, 3}, Learners: []uint64{4}, LearnersNext: []uint64{3}, AutoLeave: new(true)}
 	for _, m := range []Message{

@@ -7,13 +7,11 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// The library's messages and entries are protobuf structs whose numbers are
-// pointers. Taken one by one, a message with an entry would cost a dozen
-// allocations; so they are cut from slabs together with the numbers that they
-// point to. A slab lives as long as anything cut from it, which is why slabs are
-// small.
+// Raft's messages and entries are protobuf structs with pointers to their scalar fields, so decoding a message with one
+// entry naively takes a dozen allocations. The decoder instead allocates them from slabs, together with the scalars.
+// Slabs are small because any live element keeps its whole slab alive.
 
-// messageBlock is a message and what its pointers can point to.
+// messageBlock is a message with storage for its scalar fields.
 type messageBlock struct {
 	message raftpb.Message
 	typ     raftpb.MessageType
@@ -21,7 +19,7 @@ type messageBlock struct {
 	numbers [8]uint64
 }
 
-// entryBlock is an entry and what its pointers can point to.
+// entryBlock is an entry with storage for its scalar fields.
 type entryBlock struct {
 	entry raftpb.Entry
 	typ   raftpb.EntryType
@@ -31,8 +29,7 @@ type entryBlock struct {
 
 const slabLength = 64
 
-// minRaftRecord is the size of the smallest record: no count can promise more
-// records than its frame has room for.
+// minRaftRecord is the size of the smallest record. It bounds the record count of a frame.
 const minRaftRecord = 5
 
 // raftDecoder decodes the frames of one stream.
@@ -42,8 +39,7 @@ type raftDecoder struct {
 	pointers []*raftpb.Entry
 }
 
-// decode returns the messages of a frame. With aliased, their entries or contexts
-// share the payload's memory.
+// decode decodes the messages in a frame. aliased reports whether their entries or contexts alias the payload.
 func (d *raftDecoder) decode(payload []byte, count int) (msgs []Message, aliased bool, err error) {
 	if count > len(payload)/minRaftRecord {
 		return nil, false, malformed("%d Raft messages in %d bytes", count, len(payload))
@@ -80,7 +76,7 @@ func decodeProtobuf(c *cursor, m *Message, left *int) error {
 	b := c.bytes()
 	if c.bad || len(b) > *left {
 		c.fail()
-		return nil // the caller sees it
+		return nil // the caller checks c.bad
 	}
 	*left -= len(b)
 	m.Raft = new(raftpb.Message)
@@ -90,8 +86,8 @@ func decodeProtobuf(c *cursor, m *Message, left *int) error {
 	return nil
 }
 
-// compact decodes a message, and tells whether it shares the payload's memory.
-// left is how many messages are still to come, this one included.
+// compact decodes a message in compact form and reports whether it aliases the payload. left is the number of remaining
+// messages, including this one.
 func (d *raftDecoder) compact(c *cursor, m *Message, left int, entriesLeft *int) bool {
 	if len(d.messages) == 0 {
 		d.messages = make([]messageBlock, min(left, slabLength))
@@ -141,10 +137,10 @@ func (d *raftDecoder) compact(c *cursor, m *Message, left int, entriesLeft *int)
 	return fields&(fieldContext|fieldEntries) != 0
 }
 
-// entryList decodes the entries of a message, the first of so many messages.
+// entryList decodes the entries of a message. messages is the number of remaining messages, used to size slabs.
 func (d *raftDecoder) entryList(c *cursor, messages int, left *int) []*raftpb.Entry {
 	n := c.uvarint()
-	if n == 0 || n > uint64(len(c.b)) || n > uint64(*left) { // an entry has a byte at least
+	if n == 0 || n > uint64(len(c.b)) || n > uint64(*left) { // an entry takes at least one byte
 		c.fail()
 		return nil
 	}

@@ -25,7 +25,7 @@ import (
 //	     5 commit      uvarint            12 sentAt      uvarint
 //	     6 vote        uvarint            13 echo        uvarint
 //
-// An entry has a byte that says what is set, then that:
+// An entry is a presence bitmap followed by the fields that are set:
 //
 //	+-----+---------+---------+---------+------------------------+
 //	| set | term    | index   | type    | data                   |
@@ -33,17 +33,15 @@ import (
 //	  u8    uvarint   uvarint   u8        uvarint length, bytes
 //	        bit 0     bit 1     bit 2     bit 3
 //
-// Messages that carry more than that (a snapshot, responses) are rare and go as
-// protobuf:
+// Messages with other fields (a snapshot, responses) are rare and are encoded as protobuf:
 //
 //	+-----------+------+---------+---------+------------------------+
 //	| partition | 1    | sentAt  | echo    | raftpb.Message         |
 //	+-----------+------+---------+---------+------------------------+
 //	  uvarint     u8     uvarint   uvarint   uvarint length, bytes
 //
-// Set and unset are kept apart because the library's messages do so: a message
-// comes out as it went in, except for protobuf fields that the library does not
-// know.
+// The encoding preserves field presence, as raftpb does, so a message round-trips exactly except for unknown protobuf
+// fields.
 const (
 	formCompact  = 0
 	formProtobuf = 1
@@ -77,20 +75,18 @@ const (
 	knownEntryFields = entryData<<1 - 1
 )
 
-// maxFrameEntries bounds the entries of one frame, because each costs the
-// receiver more memory than its bytes on the wire. The library's limit of bytes
-// for one message keeps far below.
+// maxFrameEntries bounds the entries in a frame, because each takes more memory decoded than on the wire. Raft's
+// message size limit keeps real frames well below it.
 const maxFrameEntries = 1 << 18
 
-// A few bytes of protobuf can make a large message of messages, so these bound
-// that of one message and of one frame. A frame that is not closed takes one more.
+// A few bytes of protobuf can decode to many nested messages, so protobuf bytes are limited per message and per frame.
+// An almost closed frame may take one more message.
 const (
 	maxProtobufBytes = 256 << 10
 	maxFrameProtobuf = maxProtobufBytes + targetFrameBytes
 )
 
-// raftSize returns a bound of the bytes that a message takes as a record, exact
-// but for the numbers.
+// raftSize returns an upper bound on the encoded size of m, assuming the longest varints.
 func raftSize(m *Message) int {
 	if !isCompact(m.Raft) {
 		return 32 + proto.Size(m.Raft)
@@ -102,7 +98,7 @@ func raftSize(m *Message) int {
 	return n
 }
 
-// isCompact tells whether a message has nothing but what the compact form holds.
+// isCompact reports whether m can be encoded in the compact form.
 func isCompact(m *raftpb.Message) bool {
 	if m.Type == nil || *m.Type < 0 || *m.Type > math.MaxUint8 || m.Snapshot != nil || len(m.Responses) > 0 {
 		return false

@@ -8,8 +8,7 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// minSnapshotRate is the lowest bound in bytes per second: below it a stream would
-// look dead to its receiver.
+// minSnapshotRate is the lowest rate limit, in bytes per second. A slower stream would time out at the receiver.
 const minSnapshotRate = 64 << 10
 
 // rateLimit bounds the bytes per second of all snapshots that this node sends. A
@@ -23,9 +22,8 @@ func newRateLimit() *rateLimit {
 	return &rateLimit{limiter: rate.NewLimiter(rate.Inf, 0)}
 }
 
-// SetSnapshotRate bounds the bytes per second that this node sends in snapshots,
-// to all peers together. 0 means no bound; positive values below 64 KiB count as
-// that.
+// SetSnapshotRate limits the total bytes per second of the snapshots that this node sends. 0 means no limit; positive
+// values are raised to at least 64 KiB.
 func (t *Transport) SetSnapshotRate(bytesPerSecond int64) {
 	l := t.snapshotRate
 	l.mu.Lock()
@@ -36,11 +34,11 @@ func (t *Transport) SetSnapshotRate(bytesPerSecond int64) {
 	}
 	n := max(bytesPerSecond, minSnapshotRate)
 	l.limiter.SetLimit(rate.Limit(n))
-	// A burst of a tenth of a second: timers are too coarse for one chunk each.
+	// Allow a burst of 100 ms, because timers are too coarse to pace single chunks.
 	l.limiter.SetBurst(int(max(n/10, snapshotChunkBytes)))
 }
 
-// wait returns when n bytes may leave.
+// wait blocks until n bytes may be sent.
 func (l *rateLimit) wait(ctx context.Context, n int) error {
 	for {
 		pause := l.take(n)
@@ -57,7 +55,7 @@ func (l *rateLimit) wait(ctx context.Context, n int) error {
 	}
 }
 
-// take takes n bytes now, or returns how long to wait before asking again.
+// take consumes n tokens, or returns how long to wait before retrying.
 func (l *rateLimit) take(n int) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()

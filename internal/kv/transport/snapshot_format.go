@@ -9,8 +9,7 @@ import (
 	"io"
 )
 
-// The body of POST /peer/snapshot is the header, chunks, and an end that seals
-// them. All numbers are little-endian.
+// The body of POST /peer/snapshot consists of a header, chunks and a trailer. All numbers are little-endian.
 //
 //	+--------+--------+---------------------------+
 //	| length |  crc   | SnapshotHeader as JSON    |
@@ -24,8 +23,8 @@ import (
 //	   u32      u32     u64               u32
 //
 //	crc    CRC-32C of the JSON, of the chunk, or of size and total
-//	size   bytes of all chunks
-//	total  CRC-32C of all chunks together: none is missing, doubled or misplaced
+//	size   total bytes in all chunks
+//	total  CRC-32C of all chunks, to detect missing, duplicate or reordered ones
 const (
 	snapshotPrefixBytes    = 8
 	snapshotEndBytes       = 12
@@ -36,12 +35,12 @@ const (
 // snapshotEncoder turns a header and a body into a snapshot stream.
 type snapshotEncoder struct {
 	body  io.Reader
-	rest  []byte // of what has been encoded
+	rest  []byte // encoded and not yet read
 	chunk []byte
 	size  uint64
 	total uint32
 	ended bool
-	// pace is called before a chunk of n bytes leaves.
+	// pace is called before a chunk of n bytes is sent.
 	pace func(n int) error
 }
 
@@ -78,7 +77,7 @@ func (e *snapshotEncoder) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// next encodes a chunk, or the end.
+// next encodes the next chunk or the trailer.
 func (e *snapshotEncoder) next() error {
 	data := e.chunk[snapshotPrefixBytes:]
 	n, err := io.ReadFull(e.body, data)
@@ -104,16 +103,15 @@ func (e *snapshotEncoder) next() error {
 	return nil
 }
 
-// snapshotDecoder takes a snapshot stream apart. Its Read returns only bytes that
-// passed their checks.
+// snapshotDecoder decodes a snapshot stream. Read returns only verified bytes.
 type snapshotDecoder struct {
 	r      io.Reader
 	prefix [snapshotPrefixBytes]byte
 	buf    []byte
-	rest   []byte // of the current chunk
+	rest   []byte // unread part of the current chunk
 	size   uint64
 	total  uint32
-	err    error // io.EOF after a good end
+	err    error // io.EOF after a valid trailer
 }
 
 // decodeSnapshotHeader reads the header and leaves r at the first chunk.
@@ -149,7 +147,7 @@ func (d *snapshotDecoder) readPrefix() (length, crc uint32, err error) {
 	return binary.LittleEndian.Uint32(d.prefix[0:]), binary.LittleEndian.Uint32(d.prefix[4:]), nil
 }
 
-// noEOF turns the end of the bytes into an error: a stream ends with its end mark.
+// noEOF converts io.EOF to io.ErrUnexpectedEOF, since a stream must end with its trailer.
 func noEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF
@@ -170,7 +168,7 @@ func (d *snapshotDecoder) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// next reads a chunk, or the end: then it returns io.EOF.
+// next reads the next chunk. It returns io.EOF after a valid trailer.
 func (d *snapshotDecoder) next() error {
 	length, crc, err := d.readPrefix()
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// serveSnapshot answers POST /peer/snapshot.
+// serveSnapshot handles POST /peer/snapshot.
 func (t *Transport) serveSnapshot(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodPost {
 		t.answerRefusal(w, r, "", refuse(http.StatusBadRequest, "%s wants POST", snapshotPath))
@@ -45,12 +45,11 @@ func (t *Transport) serveSnapshot(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusOK)
 }
 
-// answerFailure tells the sender at once, in the middle of its stream. Closing the
-// connection right then could reset it under the answer, so what still comes is
-// thrown away until the sender has closed it.
+// writeFailure sends an error response while the request body is still arriving. Closing the connection immediately
+// could reset it before the sender reads the response, so the rest of the body is discarded until the sender closes.
 func (t *Transport) answerFailure(w http.ResponseWriter, r *http.Request, why error) {
 	control := http.NewResponseController(w)
-	_ = control.EnableFullDuplex() // else the server reads on before it answers
+	_ = control.EnableFullDuplex() // otherwise the server drains the body first
 	status := http.StatusInternalServerError
 	if errors.Is(why, errMalformed) {
 		status = http.StatusBadRequest
@@ -75,15 +74,14 @@ func (t *Transport) receiveSnapshot(w http.ResponseWriter, r *http.Request, from
 	if err := t.config.Handler.Snapshot(ctx, from, header, stream); err != nil {
 		return err
 	}
-	// A handler that knows the size by itself may stop right before the end.
+	// A handler that knows the size may not have read up to io.EOF.
 	if n, err := stream.Read(make([]byte, 1)); n > 0 || !errors.Is(err, io.EOF) {
 		return fmt.Errorf("the snapshot was not read completely: %w", err)
 	}
 	return nil
 }
 
-// pacedBody gives a snapshot stream up when nothing arrives for too long, or when
-// ctx ends.
+// deadlineBody is a request body whose reads fail when the stream stalls or ctx is done.
 type pacedBody struct {
 	t       *Transport
 	ctx     context.Context
@@ -96,7 +94,7 @@ func (b *pacedBody) Read(p []byte) (int, error) {
 	if err := b.control.SetReadDeadline(time.Now().Add(b.t.config.Timing.SnapshotStall)); err != nil {
 		return 0, err
 	}
-	if b.ctx.Err() != nil { // asked after the deadline was set, so that interrupt is not undone
+	if b.ctx.Err() != nil { // checked after setting the deadline, which could undo interrupt
 		return 0, b.why(b.ctx.Err())
 	}
 	n, err := b.r.Read(p)
@@ -104,7 +102,7 @@ func (b *pacedBody) Read(p []byte) (int, error) {
 	return n, b.why(err)
 }
 
-// why names the cause of an error that Close brings about.
+// mapError returns ErrClosed for an error caused by Close.
 func (b *pacedBody) why(err error) error {
 	if err != nil && !errors.Is(err, io.EOF) && b.t.ctx.Err() != nil {
 		return ErrClosed
@@ -112,7 +110,7 @@ func (b *pacedBody) why(err error) error {
 	return err
 }
 
-// interrupt ends a Read that is under way.
+// interrupt unblocks a pending Read.
 func (b *pacedBody) interrupt() {
 	_ = b.control.SetReadDeadline(time.Now()) // fails only if the connection is gone
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// snapshotClient returns a client that posts one snapshot to a peer, on a
-// connection of its own: they are rare and long.
+// snapshotClient returns a client for posting one snapshot. Snapshots are rare and long, so each gets its own
+// connection.
 func (t *Transport) snapshotClient(target string) *http.Client {
 	return &http.Client{Transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -33,11 +33,9 @@ func (t *Transport) snapshotClient(target string) *http.Client {
 	}}
 }
 
-// SendSnapshot streams a snapshot to a peer and returns when the peer's handler
-// has: nil means that it took the snapshot. An error that is ErrBusy means that
-// nothing is wrong, and that it can be tried again later. Once it has returned,
-// body is not touched any more, which is why it waits for a Read of it that is
-// under way, whatever ctx says. The stream keeps to the rate of SetSnapshotRate.
+// SendSnapshot streams a snapshot to a peer and waits for the peer's handler to return. nil means that the handler
+// accepted the snapshot; ErrBusy means that the caller should retry later. body is never used after SendSnapshot
+// returns, so it waits for a pending Read even if ctx is done. The stream is limited by SetSnapshotRate.
 func (t *Transport) SendSnapshot(ctx context.Context, to cluster.NodeID, header SnapshotHeader, body io.Reader) error {
 	if !t.begin() {
 		return ErrClosed
@@ -79,7 +77,7 @@ func (t *Transport) sendSnapshot(ctx context.Context, to cluster.NodeID, header 
 		return err
 	}
 	req.Header.Set("Content-Type", "application/octet-stream")
-	req.Header.Set("Expect", "100-continue") // a refusal comes before the body goes
+	req.Header.Set("Expect", "100-continue") // get any rejection before sending the body
 	t.introduce(req.Header, to)
 	resp, err := t.snapshotClient(target).Do(req)
 	switch {
@@ -98,8 +96,8 @@ func (t *Transport) sendSnapshot(ctx context.Context, to cluster.NodeID, header 
 	return err
 }
 
-// whereabouts returns where to dial a peer and its address, or "" if SetPeers does
-// not name it. A peer that is connected is dialed where the connection goes.
+// dialTarget returns the address to dial for a peer and its configured address, which is "" if it is not listed in
+// SetPeers. For a connected peer, the target is the connection's remote address.
 func (t *Transport) whereabouts(to cluster.NodeID) (target, address string) {
 	p := t.peer(to)
 	if p == nil {
@@ -113,11 +111,11 @@ func (t *Transport) whereabouts(to cluster.NodeID) (target, address string) {
 	return p.address, p.address
 }
 
-// lentReader is a reader that can be taken back: an http.Client may go on reading
-// a request's body for a moment after it has returned.
+// revocableReader is a reader whose source can be detached. It is needed because an http.Client may keep reading a
+// request body after Do has returned.
 type lentReader struct {
 	mu sync.Mutex
-	r  io.Reader // nil once taken back
+	r  io.Reader // nil once revoked
 }
 
 var errTakenBack = errors.New("the request has ended")
@@ -132,14 +130,14 @@ func (l *lentReader) Read(p []byte) (int, error) {
 	return l.r.Read(p)
 }
 
-// takeBack waits for a Read that is under way and lets none follow.
+// revoke waits for a pending Read and makes later ones fail.
 func (l *lentReader) takeBack() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.r = nil
 }
 
-// oneLine makes the text of an error fit for an answer.
+// oneLine formats an error as a single line of bounded length for a response.
 func oneLine(err error) string {
 	text := strings.ReplaceAll(err.Error(), "\n", "; ")
 	return text[:min(len(text), 512)]

@@ -144,7 +144,7 @@ func TestSnapshotRateIsSharedAndCanChange(t *testing.T) {
 	// 4 MiB at 8 MiB/s, less the burst of a tenth of a second.
 	require.GreaterOrEqual(t, time.Since(start), 400*time.Millisecond-time.Millisecond)
 
-	a.SetSnapshotRate(1) // counts as 64 KiB/s: 100 MiB would take half an hour
+	a.SetSnapshotRate(1) // raised to 64 KiB/s, so 100 MiB would take half an hour
 	third := send(100 << 20)
 	require.Eventually(t, func() bool { return a.Stats().SnapshotsSending == 1 }, within, time.Millisecond)
 	a.SetSnapshotRate(0)

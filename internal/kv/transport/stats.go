@@ -7,46 +7,45 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Stats are counters since the start, for metrics.
+// Stats holds the transport's metrics. Counters are cumulative.
 type Stats struct {
 	Peers map[cluster.NodeID]PeerStats
-	// Streams is the number of connections from peers at the moment.
+	// Streams is the current number of inbound connections.
 	Streams int
-	// Plain is the number of connections from and to peers that have no TLS.
+	// Plain is the current number of connections without TLS, in either direction.
 	Plain int
-	// Refused counts the requests for a stream or a snapshot that were refused.
+	// Refused counts the rejected stream and snapshot requests.
 	Refused uint64
-	// UnknownPeer counts the Raft messages for nodes that SetPeers did not name.
+	// UnknownPeer counts the Raft messages for nodes not listed in SetPeers.
 	UnknownPeer uint64
 
 	SnapshotsSent, SnapshotsReceived            uint64 // completed
 	SnapshotsSendFailed, SnapshotsReceiveFailed uint64
 	SnapshotBytesSent, SnapshotBytesReceived    uint64
 	SnapshotsSending, SnapshotsReceiving        int
-	SnapshotsReceivedIn                         time.Duration // of all that were received, as if one came after the other
+	SnapshotsReceivedIn                         time.Duration // summed over all received snapshots
 }
 
 // PeerStats are the counters of one peer. Bytes include frame headers.
 type PeerStats struct {
-	// Connected: this node's connection to the peer is up. Linked: the one back
-	// is up too, so requests can be forwarded.
+	// Connected is set if the outbound connection is up. Linked is set if the inbound one is too, so that requests can
+	// be forwarded.
 	Connected, Linked bool
-	// OutSince is when the connection to the peer was made, InSince the one from
-	// it; zero: there is none.
+	// OutSince and InSince are when the outbound and inbound connections were established, or zero if they are down.
 	OutSince, InSince time.Time
 	// Connects counts the connections made to the peer, DialFailures the
 	// attempts that failed, Broken the connections that broke.
 	Connects, DialFailures, Broken uint64
 
 	BytesSent, BytesReceived       uint64
-	FramesSent, FramesReceived     uint64 // without beats
+	FramesSent, FramesReceived     uint64 // excluding heartbeats
 	MessagesSent, MessagesReceived uint64 // Raft messages
-	MessagesDropped                uint64 // Raft messages that found no room or no connection
+	MessagesDropped                uint64 // because of a full queue or no connection
 	ForwardsSent, ForwardsReceived uint64
-	ForwardsRefused                uint64 // requests that SendForward did not take
+	ForwardsRefused                uint64 // requests rejected by SendForward
 	RepliesSent, RepliesReceived   uint64
-	RepliesDropped                 uint64 // replies that found no room or no connection
-	Malformed                      uint64 // streams from the peer that were cut for what they carried
+	RepliesDropped                 uint64 // because of a full queue or no connection
+	Malformed                      uint64 // inbound streams closed after a protocol error
 	QueuedBytes                    int    // waiting or being written
 }
 

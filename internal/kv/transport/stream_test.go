@@ -86,7 +86,7 @@ func TestMessagesOfAllSizesArrive(t *testing.T) {
 	require.Zero(t, a.Stats().Peers[b.id].MessagesDropped)
 }
 
-// What is queued while a write is under way goes out together.
+// Messages queued during a write are sent together.
 func TestQueuedMessagesShareFrames(t *testing.T) {
 	checkLeaks(t)
 	a, b := pair(t)
@@ -111,7 +111,7 @@ func TestHotPathsHardlyAllocate(t *testing.T) {
 		_, _, err := d.decode(payload, len(msgs))
 		require.NoError(t, err)
 	})
-	// The list, and a slab each of messages, entries and pointers to them.
+	// One allocation for the slice, and one slab each for messages, entries and entry pointers.
 	require.LessOrEqual(t, decode, 4.0)
 
 	buf := make([]byte, 0, 1<<20)

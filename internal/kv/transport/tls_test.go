@@ -19,12 +19,12 @@ import (
 
 var shop = pki.Name{Cluster: "demo", Namespace: "shop"}
 
-// holder is a pki.Source whose certificate a test replaces.
+// certHolder is a pki.Source whose certificate a test can replace.
 type holder struct{ atomic.Pointer[pki.Identity] }
 
 func (h *holder) Identity() *pki.Identity { return h.Load() }
 
-// renew gives a node a certificate that lasts that long; one that has ended for a negative time.
+// renew issues a certificate with the given lifetime. A negative lifetime yields an expired one.
 func (h *holder) renew(t *testing.T, a *pki.Authority, life time.Duration) {
 	cert, key, err := a.Issue(pki.RoleNode, shop, life, time.Now())
 	require.NoError(t, err)
@@ -43,7 +43,7 @@ func newHolder(t *testing.T) (*holder, *pki.Authority) {
 	return h, a
 }
 
-// useTLS gives a node a certificate from its next start on; with nil it has none.
+// useTLS sets the certificate that the node uses from its next start; nil disables TLS.
 func (n *testNode) useTLS(h *holder) {
 	n.config.TLS, n.identity = nil, h
 	if h != nil {
@@ -51,8 +51,8 @@ func (n *testNode) useTLS(h *holder) {
 	}
 }
 
-// TestNodesGetCertificatesOneByOneAndLoseThem: a node without is like a build that has never
-// heard of TLS, whose port is a plain HTTP server.
+// TestRollingTLSEnableAndDisable treats a node without a certificate like a version without TLS support, whose port is
+// a plain HTTP server.
 func TestNodesGetCertificatesOneByOneAndLoseThem(t *testing.T) {
 	checkLeaks(t)
 	identity, _ := newHolder(t)
@@ -88,7 +88,7 @@ func TestWithoutTLSNobodyStaysWhereItIsRequired(t *testing.T) {
 	introduceAll(a, b)
 	a.waitLinked(b)
 	required.Store(true)
-	introduceAll(a, b) // as a new map does
+	introduceAll(a, b) // as publishing a new map does
 	a.waitFor("the end", func() bool { return len(a.unreachable) > 0 })
 	failures := a.Stats().Peers[b.id].DialFailures
 	require.Eventually(t, func() bool { return a.Stats().Peers[b.id].DialFailures > failures+2 }, within, time.Millisecond)
@@ -100,7 +100,7 @@ func TestWithoutTLSNobodyStaysWhereItIsRequired(t *testing.T) {
 	a.waitLinked(b)
 }
 
-// TestACertificateThatEndsEndsNoConnection: the operator may be away for long.
+// TestCertificateExpiryKeepsConnections matters because the operator may be down for a long time.
 func TestACertificateThatEndsEndsNoConnection(t *testing.T) {
 	checkLeaks(t)
 	identity, authority := newHolder(t)
@@ -124,13 +124,12 @@ func TestACertificateThatEndsEndsNoConnection(t *testing.T) {
 	require.Zero(t, a.Stats().Plain)
 }
 
-// resetConn is closed by the other end before it says a word.
+// resetConn is a connection that the other end resets before sending anything.
 type resetConn struct{ net.Conn }
 
 func (resetConn) Read([]byte) (int, error) { return 0, syscall.ECONNRESET }
 
-// TestAPlainConnectionIsMadeAnewWhenThePeerShowsThatItCan: a peer that is being started can be
-// mistaken for one without TLS.
+// TestPlaintextConnectionUpgradesToTLS covers a starting peer that is mistaken for one without TLS.
 func TestAPlainConnectionIsMadeAnewWhenThePeerShowsThatItCan(t *testing.T) {
 	checkLeaks(t)
 	identity, _ := newHolder(t)

@@ -15,26 +15,26 @@ import (
 // concurrent use.
 type Transport struct {
 	config  Config
-	session string // of this process: a peer can tell a restart from a reconnect
+	session string // identifies this process, to distinguish a restart from a reconnect
 
-	ctx    context.Context // ends when Close begins
+	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
-	tasks  sync.WaitGroup // everything that calls Handler; see begin
+	tasks  sync.WaitGroup // goroutines that may call Handler; see beginTask
 
 	mu      sync.RWMutex
 	closed  bool                     // guarded by mu
-	peers   map[cluster.NodeID]*peer // guarded by mu; those of SetPeers, and those that dialed this node
+	peers   map[cluster.NodeID]*peer // guarded by mu; listed in SetPeers or connected to this node
 	streams int                      // connections from peers; guarded by mu
 
-	attempts    atomic.Uint64 // to reach any peer; see headerAttempt
+	attempts    atomic.Uint64 // connection attempts to any peer; see headerAttempt
 	refused     atomic.Uint64
 	unknownPeer atomic.Uint64
-	complaints  complaints // of this node as the one that is dialed
+	complaints  complaints // for rejected inbound connections
 
 	snapshots    snapshotCounters
 	snapshotRate *rateLimit
-	sending      chan struct{} // holds one token for each snapshot being sent
-	receiving    chan struct{} // and for each being received
+	sending      chan struct{} // semaphore for outgoing snapshots
+	receiving    chan struct{} // semaphore for incoming snapshots
 }
 
 // New returns a Transport that has no peers yet. It must be closed.
@@ -58,10 +58,8 @@ func newSession() string {
 	return hex.EncodeToString(b)
 }
 
-// SetPeers tells which nodes there are, by their addresses (host:port). It
-// replaces what an earlier call said: connections to nodes that are no longer
-// named are closed, a node with a new address is dialed there. An entry for this
-// node itself is ignored. It never blocks.
+// SetPeers replaces the set of peers and their host:port addresses. It closes the outbound connections to nodes that
+// are no longer listed and redials nodes whose address changed. An entry for this node is ignored. It never blocks.
 func (t *Transport) SetPeers(addresses map[cluster.NodeID]string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -87,7 +85,7 @@ func (t *Transport) SetPeers(addresses map[cluster.NodeID]string) {
 	}
 }
 
-// peerLocked returns the peer with that ID, making it if needed.
+// peerLocked returns the peer with the given ID, creating it if necessary.
 func (t *Transport) peerLocked(id cluster.NodeID) *peer {
 	p := t.peers[id]
 	if p == nil {
@@ -97,7 +95,7 @@ func (t *Transport) peerLocked(id cluster.NodeID) *peer {
 	return p
 }
 
-// forgetLocked removes a peer that nothing needs any more.
+// forgetLocked removes p if it is idle.
 func (t *Transport) forgetLocked(p *peer) {
 	if t.peers[p.id] == p && p.idle() {
 		delete(t.peers, p.id)
@@ -111,8 +109,7 @@ func (t *Transport) peer(id cluster.NodeID) *peer {
 	return t.peers[id]
 }
 
-// begin counts a task that Close waits for. It returns false when the transport
-// is closed.
+// beginTask registers a task that Close waits for. It returns false if the transport is closed.
 func (t *Transport) begin() bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -123,10 +120,9 @@ func (t *Transport) begin() bool {
 	return true
 }
 
-// Send queues Raft messages for a peer. It never blocks and keeps nothing of
-// msgs. Messages that find no room are dropped, and so are those to a node that
-// SetPeers did not name; what was queued while there is no connection is
-// dropped after a moment, since Raft has newer by then.
+// Send queues Raft messages for a peer. It never blocks and does not retain msgs. Messages are dropped if the queue is
+// full or the node is not listed in SetPeers. Messages queued without a connection are dropped after a short time,
+// since Raft has newer ones by then.
 func (t *Transport) Send(to cluster.NodeID, msgs []Message) {
 	if p := t.peer(to); p != nil {
 		p.sendRaft(msgs)
@@ -135,8 +131,7 @@ func (t *Transport) Send(to cluster.NodeID, msgs []Message) {
 	t.unknownPeer.Add(uint64(len(msgs)))
 }
 
-// Linked tells whether a peer can be reached and can answer: whether requests can be
-// forwarded to it.
+// Linked reports whether both connections with a peer are up, so that requests can be forwarded to it.
 func (t *Transport) Linked(to cluster.NodeID) bool {
 	p := t.peer(to)
 	if p == nil {
@@ -147,10 +142,9 @@ func (t *Transport) Linked(to cluster.NodeID) bool {
 	return p.linked()
 }
 
-// SendForward queues a request for a peer, and keeps nothing of it. An error
-// (ErrNotConnected, ErrQueueFull, ErrTooLarge, ErrClosed) means that it did not
-// leave and never will. Otherwise Handler.ForwardReply or Handler.Unreachable
-// follows, or the peer is slower than the caller wants to wait.
+// SendForward queues a request for a peer and does not retain it. An error (ErrNotConnected, ErrQueueFull, ErrTooLarge,
+// ErrClosed) means that the request was not sent and never will be. Otherwise Handler.ForwardReply or
+// Handler.Unreachable follows, though possibly after the caller's timeout.
 func (t *Transport) SendForward(to cluster.NodeID, req *ForwardRequest) error {
 	if t.ctx.Err() != nil {
 		return ErrClosed
@@ -161,18 +155,16 @@ func (t *Transport) SendForward(to cluster.NodeID, req *ForwardRequest) error {
 	return ErrNotConnected
 }
 
-// SendForwardReply queues the answer to a request, and keeps nothing of it. If
-// there is no room for it, the peer is told that the outcome is unknown. If there
-// is no connection, it is dropped: the peer knows that the link broke.
+// SendForwardReply queues a reply and does not retain it. If it does not fit, the peer gets ForwardUnknown instead.
+// Without a connection it is dropped, since the peer knows that the link broke.
 func (t *Transport) SendForwardReply(to cluster.NodeID, reply *ForwardReply) {
 	if p := t.peer(to); p != nil {
 		p.sendReply(reply)
 	}
 }
 
-// SendLeading queues news of who leads what for a peer, or, with to empty, for
-// all. News for a peer that is not connected are dropped: Handler.Connected is
-// the moment to repeat them.
+// SendLeaderships queues leader announcements for a peer, or for all peers if to is empty. Announcements for a
+// disconnected peer are dropped; resend them from Handler.Connected.
 func (t *Transport) SendLeading(to cluster.NodeID, news []cluster.Leadership) {
 	if len(news) == 0 {
 		return
@@ -190,7 +182,7 @@ func (t *Transport) SendLeading(to cluster.NodeID, news []cluster.Leadership) {
 	}
 }
 
-// Handler serves what peers ask for: the paths /peer/stream and /peer/snapshot.
+// Handler returns the HTTP handler for /peer/stream and /peer/snapshot.
 func (t *Transport) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc(streamPath, t.serveStream)
@@ -198,8 +190,7 @@ func (t *Transport) Handler() http.Handler {
 	return mux
 }
 
-// Close closes all connections and waits for everything under way, calls of
-// Handler included. What was queued and not sent is lost.
+// Close closes all connections and waits for all work in progress, including Handler calls. Queued data is discarded.
 func (t *Transport) Close() {
 	t.mu.Lock()
 	t.closed = true

@@ -7,14 +7,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// tuneStream makes the kernel give a connection up when data stays unacknowledged
-// for about as long as this package bears silence: a closed connection would
-// otherwise keep its unsent data for minutes. It is best effort, since beats find
-// a dead connection anyway.
+// tuneStream makes the kernel drop a connection whose data stays unacknowledged for twice the idle timeout. A closed
+// connection would otherwise keep its unsent data for minutes. It is best effort, since heartbeats detect dead
+// connections anyway.
 func tuneStream(conn net.Conn, dead time.Duration) {
 	tcp, ok := conn.(*net.TCPConn)
 	for ; !ok; tcp, ok = conn.(*net.TCPConn) {
-		wrapped, further := conn.(interface{ NetConn() net.Conn }) // TLS, or a connection of Listen
+		wrapped, further := conn.(interface{ NetConn() net.Conn }) // tls.Conn or peekedConn
 		if !further {
 			return
 		}

@@ -7,5 +7,5 @@ import (
 	"time"
 )
 
-// tuneStream does nothing here: beats find a dead connection.
+// tuneStream is a no-op on this platform. Heartbeats detect dead connections.
 func tuneStream(net.Conn, time.Duration) {}

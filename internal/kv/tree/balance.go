@@ -7,7 +7,7 @@ import (
 
 func (t *Tree) isSorted() bool { return t.Order.By != ByPosition }
 
-// put puts an element in the place of the next k, of which there is one at most.
+// put replaces the k elements at the cursor with an element. k is 0 or 1.
 func (t *Tree) put(p *Place, k int, element []byte) {
 	old := 0
 	if k > 0 {
@@ -33,14 +33,15 @@ func (t *Tree) put(p *Place, k int, element []byte) {
 	t.addChildren(p, int(t.Height)-1, child{id: p.leaf, count: uint32(parts[0].len())}, added)
 }
 
-// parts returns the leaves that become of one which has no room for an element in the place of the next k.
+// splitLeaf returns the leaves that result from replacing the k elements at the cursor with an element that does not
+// fit in place.
 func (t *Tree) parts(p *Place, k int, element []byte) (parts []leaf) {
 	one, n, most := alone(element), p.body.len(), t.maxLeaf()
 	before, behind := piece{p.body, 0, p.index}, piece{p.body, p.index + k, n}
-	// A long element has a leaf of its own, so that nobody else's changes copy it.
+	// A long element gets its own leaf, so that changes to other elements do not copy it.
 	if len(one) <= most/2 && (n > 1 || len(p.body) <= most/2) {
 		all := join(before, one.whole(), behind)
-		// Who adds at one end of the tree will do so again: the leaf behind stays full.
+		// An insertion at either end of the tree is likely to be followed by more, so leave the existing leaf full.
 		if !all.isFull(most) || (p.index+k < n || !t.atEdge(p, true)) && (p.index > 0 || !t.atEdge(p, false)) {
 			return all.divide(most)
 		}
@@ -57,8 +58,8 @@ func (t *Tree) parts(p *Place, k int, element []byte) (parts []leaf) {
 	return parts
 }
 
-// extend gives an element a leaf of its own if it comes to an end of a tree without an Order where the leaf is full.
-// It changes nothing else, so that it costs little to add and to take away there in turn.
+// addEdgeLeaf puts an element in a new leaf if it is inserted at either end of an unordered tree and the leaf there is
+// full. It reports whether it did. No other leaf changes, so that alternating pushes and pops at that end are cheap.
 func (t *Tree) extend(p *Place, element []byte) bool {
 	atFirst, atLast := p.index == 0 && t.atEdge(p, false), p.index == p.body.len() && t.atEdge(p, true)
 	if !atFirst && !atLast || len(p.body)+len(element) < t.maxLeaf() && p.body.len() < t.maxLeaf() {
@@ -88,7 +89,7 @@ func (t *Tree) extend(p *Place, element []byte) bool {
 	return true
 }
 
-// atEdge tells whether the leaf of a place is the last, or the first, of the tree.
+// atEdge reports whether the cursor's leaf is the last leaf of the tree or, if last is false, the first.
 func (t *Tree) atEdge(p *Place, last bool) bool {
 	for level := range int(t.Height) {
 		s := p.steps[level]
@@ -99,7 +100,7 @@ func (t *Tree) atEdge(p *Place, last bool) bool {
 	return true
 }
 
-// boundary returns the shortest key that divides two neighbours.
+// separator returns the shortest key that separates two adjacent leaves.
 func (t *Tree) boundary(left, right leaf) []byte {
 	last, first := left[len(left)-left.length(left.len()-1):], right[right.begin(0):right.begin(1)]
 	before, key := t.Order.AppendKey(nil, last), t.Order.AppendKey(nil, first)
@@ -110,8 +111,8 @@ func (t *Tree) boundary(left, right leaf) []byte {
 	return key[:n+1]
 }
 
-// addChildren puts new children behind the one that the place is in, which has changed, at a
-// level of inner nodes; -1 is above the root.
+// addChildren updates the cursor's child in the inner node at the given level, and inserts new children after it. Level
+// -1 creates a new root.
 func (t *Tree) addChildren(p *Place, level int, changed child, added []child) {
 	if level < 0 {
 		b := branch{children: append([]child{changed}, added...), keyed: t.isSorted()}
@@ -139,7 +140,7 @@ func (t *Tree) addChildren(p *Place, level int, changed child, added []child) {
 	t.addChildren(p, level-1, child{id: s.node, count: left.sum()}, []child{c})
 }
 
-// shrink joins the leaf of a place, which has become short, with a neighbour.
+// mergeLeaf merges the cursor's underfull leaf with a sibling, if possible.
 func (t *Tree) shrink(p *Place) {
 	if t.Height == 0 {
 		return
@@ -152,7 +153,7 @@ func (t *Tree) shrink(p *Place) {
 		t.dropChild(p, level, s.child)
 		return
 	}
-	for _, i := range [2]int{s.child, s.child - 1} { // the left one of two
+	for _, i := range [2]int{s.child, s.child - 1} { // index of the left sibling
 		if i < 0 || i+1 >= n.len() {
 			continue
 		}
@@ -170,7 +171,7 @@ func (t *Tree) shrink(p *Place) {
 	}
 }
 
-// join notes that child i of an inner node has now what was below the one after it.
+// finishMerge updates an inner node after child i+1 has been merged into child i.
 func (t *Tree) join(p *Place, level, i int) {
 	n := inner(t.Nodes.Edit(p.steps[level].node))
 	n.setCount(i, n.count(i)+n.count(i+1))
@@ -178,7 +179,7 @@ func (t *Tree) join(p *Place, level, i int) {
 	t.dropChild(p, level, i+1)
 }
 
-// dropChild takes a child out of the inner node that the place passes at a level.
+// dropChild removes child i from the inner node at the given level of the cursor's path.
 func (t *Tree) dropChild(p *Place, level, i int) {
 	id := p.steps[level].node
 	n := inner(t.Nodes.Node(id))
@@ -189,7 +190,7 @@ func (t *Tree) dropChild(p *Place, level, i int) {
 	b := n.branch(t.isSorted())
 	b.children = slices.Delete(b.children, i, i+1)
 	switch {
-	case len(b.children) == 0: // never the root: that has all elements
+	case len(b.children) == 0: // never the root, since the tree is not empty
 		t.Nodes.Free(id)
 		t.dropChild(p, level-1, p.steps[level-1].child)
 		return
@@ -205,7 +206,7 @@ func (t *Tree) dropChild(p *Place, level, i int) {
 	}
 }
 
-// lower takes away roots with one child.
+// collapseRoot removes roots that have only one child.
 func (t *Tree) lower() {
 	for t.Height > 0 {
 		n := inner(t.Nodes.Node(t.Node))
@@ -218,8 +219,7 @@ func (t *Tree) lower() {
 	}
 }
 
-// joinInner joins the inner node that the place passes below a level with a neighbour, if both
-// have few children.
+// mergeInner merges the cursor's child of the inner node at the given level with a sibling, if both have few children.
 func (t *Tree) joinInner(p *Place, level int) {
 	s := p.steps[level]
 	n := inner(t.Nodes.Node(s.node))

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Copy returns another tree with the same elements. It copies whole nodes, which takes a tenth of the
-// time that putting their elements into a new tree would take.
+// Copy returns a new tree with the same elements. It copies whole nodes, which is ten times faster than inserting the
+// elements.
 func (t *Tree) Copy() Root {
 	if t.Node == 0 {
 		return Root{}

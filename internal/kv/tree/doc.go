@@ -1,16 +1,14 @@
-// Package tree keeps long sequences of elements, each of any length, so that none of them is
-// far away: what is done at any place takes a time that grows with the logarithm of their
-// number.
+// Package tree stores long sequences of variable-length elements, with logarithmic-time access and updates at any
+// position.
 //
-// It is a B+ tree in which every node counts what is below it:
+// It is a counted B+ tree: inner nodes store the number of elements under each child.
 //
-//	inner node ──> inner node ──> leaf: some KiB of elements
-//	(children, how many elements each has, where in the order it begins)
+//	inner node ──> inner node ──> leaf: a few KiB of elements
+//	(children, their element counts, separator keys)
 //
-// An element is found by its number, or, if the tree has an Order, by its key. The nodes are
-// bytes without pointers, which the caller keeps (see Nodes): so the caller decides what a
-// snapshot sees, and the garbage collector has little to look at.
+// An element is found by its rank or, if the tree has an Order, by its key. Nodes are pointer-free byte slices stored
+// by the caller (see Nodes), so the caller controls what a snapshot sees, and the garbage collector has little to scan.
 //
-// Which elements share a node depends on what was there before. Nothing that a method
-// returns does: two trees with the same elements answer alike.
+// How elements are divided among nodes depends on the history of operations, but no method's result does: two trees
+// with the same elements behave identically.
 package tree

@@ -2,16 +2,16 @@ package tree
 
 import "encoding/binary"
 
-// Elements is a sequence of elements as records and snapshots have them: of each its length, an unsigned
-// varint, and its bytes.
+// Elements is a sequence of elements in the encoding used by records and snapshots: each is prefixed with its length as
+// an unsigned varint.
 type Elements []byte
 
-// AppendElement adds an element.
+// AppendElement appends an element to dst.
 func AppendElement(dst Elements, element []byte) Elements {
 	return append(binary.AppendUvarint(dst, uint64(len(element))), element...)
 }
 
-// ElementSize is how many bytes AppendElement adds for an element of so many bytes.
+// ElementSize returns the encoded size of an element of the given length.
 func ElementSize(length int) int {
 	n := length + 1
 	for ; length >= 0x80; length >>= 7 {
@@ -20,9 +20,9 @@ func ElementSize(length int) int {
 	return n
 }
 
-// At returns the element at an offset, which is below the length, and where the next begins.
+// At returns the element at offset, which must be less than len(e), and the offset of the next element.
 func (e Elements) At(offset int) (element []byte, next int) {
-	if n := int(e[offset]); n < 0x80 { // most are short
+	if n := int(e[offset]); n < 0x80 { // fast path for short elements
 		from := offset + 1
 		return e[from : from+n : from+n], from + n
 	}
@@ -32,9 +32,9 @@ func (e Elements) At(offset int) (element []byte, next int) {
 	return e[from:next:next], next
 }
 
-// next returns where the element behind the one at an offset begins.
+// next returns the offset of the element after the one at offset.
 func (e Elements) next(offset int) int {
-	if n := int(e[offset]); n < 0x80 { // most are short
+	if n := int(e[offset]); n < 0x80 { // fast path for short elements
 		return offset + 1 + n
 	}
 	n, size := binary.Uvarint(e[offset:])
@@ -50,7 +50,7 @@ func (e Elements) Len() int {
 	return n
 }
 
-// Offset returns where element i begins; the length for i = Len.
+// Offset returns the offset of element i, or len(e) if i is Len.
 func (e Elements) Offset(i int) int {
 	offset := 0
 	for ; i > 0; i-- {
@@ -59,7 +59,7 @@ func (e Elements) Offset(i int) int {
 	return offset
 }
 
-// Offsets adds where each element begins.
+// Offsets appends the offset of every element to dst.
 func (e Elements) Offsets(dst []int) []int {
 	for offset := 0; offset < len(e); {
 		dst = append(dst, offset)
@@ -68,7 +68,7 @@ func (e Elements) Offsets(dst []int) []int {
 	return dst
 }
 
-// AreSound tells whether bytes of unknown origin are a sequence of elements.
+// ValidElements reports whether untrusted bytes are a well-formed sequence of elements.
 func AreSound(b []byte) bool {
 	for len(b) > 0 {
 		n, size := binary.Uvarint(b)
@@ -80,8 +80,8 @@ func AreSound(b []byte) bool {
 	return true
 }
 
-// Splice replaces the bytes between two offsets by an element, or by nothing if it is nil and
-// not replaced, in place if there is room. The element must not lie in the sequence.
+// Splice replaces the bytes in [from, to) with an element, or deletes them if put is false. It works in place if the
+// capacity allows. The element must not alias e.
 func (e Elements) Splice(from, to int, element []byte, put bool) Elements {
 	size := 0
 	if put {
@@ -102,8 +102,8 @@ func (e Elements) Splice(from, to int, element []byte, put bool) Elements {
 	return out
 }
 
-// roomFor is the capacity for a sequence that has just outgrown its own: an eighth more, in
-// steps that Go's allocator has.
+// grownCapacity returns the capacity to allocate for a sequence that has grown to length: an eighth more, rounded to a
+// size class of Go's allocator.
 func roomFor(length int) int {
 	n := length + length/8
 	switch {
@@ -114,5 +114,5 @@ func roomFor(length int) int {
 	case n <= 32<<10:
 		return (n + 255) &^ 255
 	}
-	return length // one element makes most of it
+	return length // mostly a single large element
 }

@@ -5,17 +5,16 @@ import (
 	"slices"
 )
 
-// leaf is a node with elements, little endian. Those of a large collection mostly have the same length, which is
-// there once:
+// leaf is a node that holds elements. In a large collection most elements have the same length, which is then stored
+// only once (little endian):
 //
 //	+---+--------+----------+
 //	| n | length | elements |
 //	+---+--------+----------+
 //	  2     2
 //
-// So they take no more than their bytes, and each is found without looking at the others. Elements that differ have
-// byteEach or wordEach in the place of the length, and before the first element the lengths of all, with a byte or
-// with four for each.
+// Such elements have no per-element overhead and can be addressed directly. If the lengths differ, the length field is
+// byteLengths or wordLengths, and an array of 1-byte or 4-byte lengths precedes the elements.
 type leaf []byte
 
 const (
@@ -26,15 +25,15 @@ const (
 
 func (l leaf) len() int {
 	if len(l) == 0 {
-		return 0 // there is no leaf
+		return 0 // the tree is empty
 	}
 	return int(binary.LittleEndian.Uint16(l))
 }
 
-// form is the length of all elements, byteEach or wordEach.
+// lengthFormat returns the common length of all elements, or byteLengths or wordLengths.
 func (l leaf) form() int { return int(binary.LittleEndian.Uint16(l[2:])) }
 
-// widthOf is how many bytes the length of each element takes.
+// lengthWidth returns the size of one entry of the length array, or 0 if there is no array.
 func widthOf(form int) int {
 	switch form {
 	case byteEach:
@@ -45,7 +44,7 @@ func widthOf(form int) int {
 	return 0
 }
 
-// length returns that of element i.
+// length returns the length of element i.
 func (l leaf) length(i int) int {
 	form := l.form()
 	if form < wordEach {
@@ -61,7 +60,8 @@ func (l leaf) listed(form, i int) int {
 	return int(binary.LittleEndian.Uint32(l[leafHead+4*i:]))
 }
 
-// begin returns where element i begins; behind the last one is the end. It adds up lengths from the nearer end.
+// offsetOf returns the offset of element i, or the end of the leaf if i is the number of elements. It sums lengths from
+// the nearer end.
 func (l leaf) begin(i int) int {
 	form := l.form()
 	if form < wordEach {
@@ -85,8 +85,8 @@ func (l leaf) begin(i int) int {
 	return offset + sign*sum
 }
 
-// beginOf is begin where the number of elements is known. If the leaf is in no cache, its head and the element come
-// at the same time: the processor need not know the one to look for the other.
+// offsetWithCount is offsetOf for a caller that knows the number of elements, n. The offset then does not depend on the
+// header, so the CPU can overlap the cache misses for the header and the element.
 func (l leaf) beginOf(i, n int) int {
 	if length := (len(l) - leafHead) / n; l.form() == length {
 		return leafHead + i*length
@@ -94,11 +94,11 @@ func (l leaf) beginOf(i, n int) int {
 	return l.begin(i)
 }
 
-// isFull tells whether a leaf must be divided, where one has so many bytes at most.
+// isFull reports whether a leaf exceeds the size limit and must be split.
 func (l leaf) isFull(most int) bool { return l.len() > 1 && (len(l) > most || l.len() > most) }
 
-// takes tells whether there can be an element in the place of k others, which have so many bytes, without any other
-// change.
+// fits reports whether an element can replace k elements of the given total size without splitting the leaf or changing
+// its length format.
 func (l leaf) takes(element []byte, k, bytes, most int) bool {
 	form := l.form()
 	if form != len(element) && form != wordEach && (form != byteEach || len(element) > 0xff) {
@@ -107,8 +107,8 @@ func (l leaf) takes(element []byte, k, bytes, most int) bool {
 	return len(l)-bytes+len(element)+(1-k)*widthOf(form) <= most && l.len()-k < most
 }
 
-// splice takes out k elements from number i on, the first at an offset, and puts another one there, which it takes;
-// see takes. It changes the leaf in place if there is room. The element must not lie in it.
+// splice removes k elements starting with element i, which is at offset, and inserts an element there if put is set.
+// The element must fit (see fits) and must not alias the leaf. splice works in place if the capacity allows.
 func (l leaf) splice(i, offset, k int, element []byte, put bool) leaf {
 	form, n, added := l.form(), l.len(), -k
 	width, end := widthOf(form), offset
@@ -118,20 +118,20 @@ func (l leaf) splice(i, offset, k int, element []byte, put bool) leaf {
 	if put {
 		added++
 	}
-	shift := added * width // of the elements before
+	shift := added * width // how far the preceding elements move
 	size := len(l) + shift + len(element) - (end - offset)
 	out := l[:max(len(l), min(size, cap(l)))]
 	if size > cap(l) {
 		out = make(leaf, size, roomFor(size))
 		copy(out, l)
 	}
-	first, later := leafHead+n*width, leafHead+(i+k)*width // the first element; the lengths behind those that go
+	first, later := leafHead+n*width, leafHead+(i+k)*width // offsets of the first element and of the lengths after the removed ones
 	if shift < 0 {
 		copy(out[later+shift:], out[later:first])
 		copy(out[first+shift:], out[first:offset])
 	}
 	copy(out[offset+shift+len(element):], out[end:len(l)])
-	if shift > 0 { // from behind, so that nothing is lost
+	if shift > 0 { // move back to front, to avoid overwriting data
 		copy(out[first+shift:], out[first:offset])
 		copy(out[later+shift:], out[later:first])
 	}
@@ -140,13 +140,13 @@ func (l leaf) splice(i, offset, k int, element []byte, put bool) leaf {
 		out.setLength(form, i, len(element))
 		copy(out[offset+shift:], element)
 	}
-	if cap(out) > roomFor(size+size/16)+128 { // give back what deleted elements took
+	if cap(out) > roomFor(size+size/16)+128 { // release the space of deleted elements
 		return slices.Clone(out[:size])
 	}
 	return out[:size]
 }
 
-// setLength notes the length of element i, if each has its own.
+// setLength sets the length of element i, if the leaf has a length array.
 func (l leaf) setLength(form, i, length int) {
 	switch form {
 	case byteEach:
@@ -156,16 +156,16 @@ func (l leaf) setLength(form, i, length int) {
 	}
 }
 
-// piece is neighbours in a leaf.
+// leafRange is the elements [from, to) of a leaf.
 type piece struct {
 	leaf
 	from, to int
 }
 
-// whole returns all elements of a leaf.
+// all returns the range of all elements of a leaf.
 func (l leaf) whole() piece { return piece{l, 0, l.len()} }
 
-// join returns a leaf with the elements of several pieces, which has no room for more.
+// buildLeaf concatenates ranges into a new leaf without spare capacity.
 func join(pieces ...piece) leaf {
 	n, bytes, longest, shortest := 0, 0, 0, wordEach
 	for _, p := range pieces {
@@ -199,7 +199,7 @@ func join(pieces ...piece) leaf {
 	return out
 }
 
-// alone returns a leaf with one element.
+// singleElementLeaf returns a leaf with one element.
 func alone(element []byte) leaf {
 	form := min(len(element), wordEach)
 	size := leafHead + widthOf(form) + len(element)
@@ -211,7 +211,7 @@ func alone(element []byte) leaf {
 	return out
 }
 
-// divide returns leaves with the elements of one that is full.
+// split splits a leaf recursively until no part is full.
 func (l leaf) divide(most int) []leaf {
 	if !l.isFull(most) {
 		return []leaf{l}
@@ -220,7 +220,7 @@ func (l leaf) divide(most int) []leaf {
 	return append(join(piece{l, 0, middle}).divide(most), join(piece{l, middle, l.len()}).divide(most)...)
 }
 
-// middle returns the element, not the first, whose beginning is nearest to the middle.
+// middle returns the index, greater than 0, of the element that starts closest to the middle of the leaf.
 func (l leaf) middle() int {
 	n := l.len()
 	if l.form() < wordEach {
@@ -236,7 +236,7 @@ func (l leaf) middle() int {
 	return best
 }
 
-// appendTo adds the elements to others.
+// appendTo appends the leaf's elements to dst.
 func (l leaf) appendTo(dst Elements) Elements {
 	for i, offset := 0, l.begin(0); i < l.len(); i++ {
 		end := offset + l.length(i)
@@ -245,15 +245,15 @@ func (l leaf) appendTo(dst Elements) Elements {
 	return dst
 }
 
-// bytes returns how many bytes appendTo adds.
+// encodedSize returns the number of bytes that appendTo appends.
 func (l leaf) bytes() (sum int) {
 	switch form := l.form(); form {
 	default:
 		return l.len() * ElementSize(form)
 	case byteEach:
-		sum = len(l) - leafHead // a length takes a byte there, too
+		sum = len(l) - leafHead // each varint length takes one byte, as in the leaf
 		for _, length := range l[leafHead : leafHead+l.len()] {
-			sum += int(length >> 7) // and two if it is that long
+			sum += int(length >> 7) // or two bytes from 128 on
 		}
 	case wordEach:
 		for i := range l.len() {

@@ -6,40 +6,39 @@ import (
 	"slices"
 )
 
-// Nodes keeps the nodes of trees by number. 0 is no node.
+// Nodes stores tree nodes by ID. The ID 0 means no node.
 type Nodes interface {
-	// Node returns a node to read.
+	// Node returns a node's body for reading.
 	Node(id uint32) []byte
-	// Edit returns a node whose bytes may be changed, up to its capacity.
+	// Edit returns a node's body for modification, up to its capacity.
 	Edit(id uint32) []byte
-	// Put gives a node another body, which the tree does not use again, or one that Edit
-	// returned and that has another length now.
+	// Put sets a node's body, either to a new slice, which Put takes ownership of, or to the result of Edit with a
+	// different length.
 	Put(id uint32, body []byte)
-	// New takes a new node, a leaf or an inner one, and Free gives one up.
+	// New stores a new leaf or inner node and returns its ID. Free deletes a node.
 	New(body []byte, isInner bool) uint32
 	Free(id uint32)
 }
 
-// An inner node, little endian:
+// The layout of an inner node, little endian:
 //
 //	+---+------------------------+-----+-----------+-----+-----+
 //	| n | child | count | prefix | ... | end | ... | key | ... |
 //	+---+------------------------+-----+-----------+-----+-----+
 //	  2     4       4       8             4           n-1 of both, only with an Order
 //
-// All elements below child i have keys from key i on and below key i+1. The prefix is the
-// first eight bytes of the key, big endian, filled up with zeros: it decides nearly always.
-// The first child has none, and neither have those of a tree without an Order. The ends are
-// those of the keys, counted from the first.
+// The keys of all elements under child i are in [key i, key i+1). The prefix is the first eight bytes of the key,
+// zero-padded and read as a big-endian number, and resolves almost every comparison. The first child has no key, nor
+// has any child in an unordered tree. Each end is the end offset of a key, relative to the first key.
 const (
 	innerHead  = 2
 	childBytes = 16
 	endBytes   = 4
-	// maxChildren is when an inner node splits, minChildren when it looks for another one to
-	// join.
+	// An inner node splits above maxChildren, and tries to merge with a sibling below minChildren.
 	maxChildren = 64
 	minChildren = maxChildren / 4
-	// shortKey is about how many bytes a key has with its end, if it is that of a hash or begins with a score.
+	// typicalKeyBytes is the approximate size of a separator key and its end offset, for keys that start with a hash or
+	// a score.
 	shortKey = 7
 )
 
@@ -53,7 +52,7 @@ func (n inner) setCount(i int, c uint32) {
 	binary.LittleEndian.PutUint32(n[innerHead+i*childBytes+4:], c)
 }
 
-// key returns the key at which child i begins, i being above 0.
+// key returns the separator key of child i, for i > 0.
 func (n inner) key(i int) []byte {
 	ends := n[innerHead+n.len()*childBytes:]
 	keys, from := ends[(n.len()-1)*endBytes:], uint32(0)
@@ -64,7 +63,7 @@ func (n inner) key(i int) []byte {
 	return keys[from:to:to]
 }
 
-// seek returns the last child that begins at or before the key, in a node of that span.
+// seek returns the last child whose separator is at or before key. s is the node's span.
 func (n inner) seek(key []byte, s span) int {
 	prefix := prefixOf(key)
 	i, last := n.guess(prefix, s), n.len()-1
@@ -83,7 +82,7 @@ func (n inner) seek(key []byte, s span) int {
 	return i
 }
 
-// seekAmongEqual is seek from child i on, behind which some begin with the prefix of the key.
+// seekAmongEqual finishes seek by comparing full keys, when the children after i have the same prefix as key.
 func (n inner) seekAmongEqual(i int, key []byte) int {
 	end, prefix := i+1, n.prefix(i+1)
 	for end < n.len() && n.prefix(end) == prefix {
@@ -99,11 +98,11 @@ func (n inner) seekAmongEqual(i int, key []byte) int {
 	return i
 }
 
-// guess returns a child near the one that seek looks for. Hashes are spread evenly, and scores often are
-// nearly so, so it is at most a few places away: of a node that is in no cache only that piece is read.
+// guess estimates the result of seek by interpolation. Hashes are uniformly distributed, and scores often nearly so.
+// The estimate is then off by a few children at most, and only that part of an uncached node is read.
 func (n inner) guess(prefix uint64, s span) int {
 	if s.high > 0 {
-		// So it is not even needed how many children there are, which stands elsewhere.
+		// Estimate the number of children from the node's size, to avoid a cache miss on the header.
 		return s.place(prefix, min(maxChildren, (len(n)-innerHead+shortKey)/(childBytes+shortKey)))
 	}
 	last := n.len() - 1
@@ -113,7 +112,7 @@ func (n inner) guess(prefix uint64, s span) int {
 	return 1 + span{n.prefix(1), n.prefix(last)}.place(prefix, last)
 }
 
-// span returns that of child i of a node with this one.
+// span returns the span of child i, given the node's span s.
 func (n inner) span(i int, s span) span {
 	isKnown := s.high > 0 || i > 0 && i+1 < n.len()
 	if i > 0 {
@@ -128,7 +127,7 @@ func (n inner) span(i int, s span) span {
 	return s
 }
 
-// before returns how many of all elements below the node are before child i. It counts from the nearer end.
+// countBefore returns the number of elements before child i, given the node's total. It counts from the nearer end.
 func (n inner) before(i int, all uint32) (sum uint32) {
 	last := n.len()
 	if i <= last/2 {
@@ -143,8 +142,8 @@ func (n inner) before(i int, all uint32) (sum uint32) {
 	return all
 }
 
-// place returns the child with element number rank of all below the node, and its number there. A rank that is the
-// number of elements belongs to the last child. It counts from the nearer end.
+// childAtRank returns the child that holds the element with the given rank, and the element's rank within that child.
+// all is the node's total; a rank equal to it maps to the last child. It counts from the nearer end.
 func (n inner) place(rank, all uint32) (i int, rest uint32) {
 	last := n.len() - 1
 	if rank < all/2 {
@@ -170,7 +169,7 @@ func prefixOf(key []byte) uint64 {
 	return binary.BigEndian.Uint64(b[:])
 }
 
-// insert puts a child before number i, in a tree without an Order.
+// insert inserts a child at index i. The tree must be unordered.
 func (n inner) insert(i int, c child) inner {
 	at := innerHead + i*childBytes
 	n = slices.Insert(n, at, make([]byte, childBytes)...)
@@ -180,14 +179,14 @@ func (n inner) insert(i int, c child) inner {
 	return n
 }
 
-// remove takes out child i, in a tree without an Order.
+// remove removes child i. The tree must be unordered.
 func (n inner) remove(i int) inner {
 	at := innerHead + i*childBytes
 	binary.LittleEndian.PutUint16(n, uint16(n.len()-1))
 	return slices.Delete(n, at, at+childBytes)
 }
 
-// branch is an inner node taken apart, for changes of its children.
+// decodedInner is an inner node decoded for modifying its children.
 type branch struct {
 	children []child
 	keyed    bool
@@ -195,7 +194,7 @@ type branch struct {
 
 type child struct {
 	id, count uint32
-	key       []byte // where it begins; not of the first
+	key       []byte // separator; unused for the first child
 }
 
 func (n inner) branch(keyed bool) branch {

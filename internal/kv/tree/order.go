@@ -8,37 +8,37 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wyhash"
 )
 
-// Order says how a tree is sorted. No two of its elements have the same key. The zero value
-// is no order: elements stay where they are put.
+// Order defines how a tree is sorted. Keys are unique within a tree. The zero value means unordered: elements stay
+// where they are inserted.
 type Order struct {
 	By Sorting
-	// Named says what of an element is its name, for ByHash.
+	// Named selects the part of an element that is its name, for ByHash.
 	Named Naming
-	Seed  uint64 // of the hashes
+	Seed  uint64 // hash seed
 }
 
-// Sorting is what decides which of two elements comes first.
+// Sorting selects the sort key of an element.
 type Sorting uint8
 
-// The ways to sort.
+// The sort keys.
 const (
 	ByPosition Sorting = iota
 	ByBytes            // the element is its key
-	ByHash             // the key is the hash of the name, eight bytes, and the name
+	ByHash             // the key is the 8-byte hash of the name, followed by the name
 )
 
-// Naming says what of an element is its name.
+// Naming selects the part of an element that is its name.
 type Naming uint8
 
-// The names.
+// The parts of an element that can be its name.
 const (
 	Whole      Naming = iota
-	Field             // of a hash: see FieldOf
-	AfterScore        // without the first ScoreBytes
+	Field             // the field of a hash; see FieldOf
+	AfterScore        // everything after the first ScoreBytes
 )
 
-// FieldOf returns the field of a hash's element, which begins with an unsigned varint: twice
-// the length of the field, and 1 if something is between it and the value.
+// FieldOf returns the field of a hash's element. The element starts with an unsigned varint: twice the length of the
+// field, plus 1 if an expiry time precedes the value.
 func FieldOf(element []byte) []byte {
 	if n := int(element[0]); n < 0x80 {
 		end := 1 + n>>1
@@ -59,7 +59,7 @@ func (o Order) name(element []byte) []byte {
 	return element
 }
 
-// AppendKey adds the key of an element to dst.
+// AppendKey appends the key of an element to dst.
 func (o Order) AppendKey(dst, element []byte) []byte {
 	if o.By == ByHash {
 		return o.AppendNameKey(dst, o.name(element))
@@ -67,7 +67,7 @@ func (o Order) AppendKey(dst, element []byte) []byte {
 	return append(dst, element...)
 }
 
-// AppendNameKey adds the key of the element with that name, for ByHash.
+// AppendNameKey appends the ByHash key of the element with the given name to dst.
 func (o Order) AppendNameKey(dst, name []byte) []byte {
 	return append(binary.BigEndian.AppendUint64(dst, wyhash.Sum64(name, o.Seed)), name...)
 }

@@ -2,7 +2,7 @@ package tree
 
 import "slices"
 
-// RemoveRange takes out n elements from number rank on.
+// RemoveRange removes n elements, starting at rank.
 func (t *Tree) RemoveRange(rank, n uint32) {
 	for n > 0 {
 		p := t.At(rank)
@@ -16,8 +16,8 @@ func (t *Tree) RemoveRange(rank, n uint32) {
 	}
 }
 
-// dropLeaves gives up neighbouring leaves of one node, from the place on, that have no more than n
-// elements, and returns how many these were. The last of them stays, for cut: it sees to the balance.
+// dropLeaves frees whole sibling leaves, starting at the cursor, that together hold at most n elements, and returns the
+// number of elements removed. It leaves the last such leaf to removeFromLeaf, which rebalances the tree.
 func (t *Tree) dropLeaves(p *Place, n uint32) (dropped uint32) {
 	if t.Height == 0 || p.index > 0 {
 		return 0
@@ -30,7 +30,7 @@ func (t *Tree) dropLeaves(p *Place, n uint32) (dropped uint32) {
 		dropped += last
 	}
 	if end-s.child < 3 {
-		return 0 // it is not worth it
+		return 0 // too few to be worthwhile
 	}
 	end, dropped = end-1, dropped-last
 	b := node.branch(t.isSorted())

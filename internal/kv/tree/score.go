@@ -5,12 +5,12 @@ import (
 	"math"
 )
 
-// ScoreBytes is how many bytes the score of a sorted set's element has. It comes first.
+// ScoreBytes is the size of the score at the start of a sorted set's element.
 const ScoreBytes = 8
 
-// AppendScore adds a score so that the bytes sort as the numbers do.
+// AppendScore appends a score in an encoding whose byte order matches numeric order.
 func AppendScore(dst []byte, score float64) []byte {
-	bits := math.Float64bits(score + 0) // so -0 is 0
+	bits := math.Float64bits(score + 0) // normalizes -0 to 0
 	if bits>>63 != 0 {
 		bits = ^bits
 	} else {
@@ -19,7 +19,7 @@ func AppendScore(dst []byte, score float64) []byte {
 	return binary.BigEndian.AppendUint64(dst, bits)
 }
 
-// Score returns the score that an element begins with.
+// Score decodes the score at the start of an element.
 func Score(element []byte) float64 {
 	bits := binary.BigEndian.Uint64(element)
 	if bits>>63 != 0 {

@@ -5,13 +5,13 @@ import (
 	"math"
 )
 
-// span is between which prefixes the keys below a node are; high is 0 where that is not known.
+// span is the range of the key prefixes under a node. high is 0 if the range is unknown.
 type span struct{ low, high uint64 }
 
-// everything is the span of a root whose keys are hashes.
+// fullSpan is the span of the root of a tree sorted by hash.
 var everything = span{0, math.MaxUint64}
 
-// place returns which of n neighbours, in which keys are spread evenly, likely has a prefix.
+// interpolate estimates which of n uniformly distributed items in the span has the given prefix.
 func (s span) place(prefix uint64, n int) int {
 	switch {
 	case prefix <= s.low:
@@ -22,8 +22,8 @@ func (s span) place(prefix uint64, n int) int {
 	return min(n-1, int(float64(prefix-s.low)/float64(s.high-s.low)*float64(n)))
 }
 
-// leaf makes p the beginning of the leaf that has the element with that key, if there is one, and returns its span
-// and the number of its elements.
+// findLeaf positions p at the start of the leaf that would hold key, and returns the leaf's span and number of
+// elements.
 func (t *Tree) leaf(p *Place, key []byte) (s span, count int) {
 	if t.Order.By == ByHash {
 		s = everything
@@ -39,18 +39,18 @@ func (t *Tree) leaf(p *Place, key []byte) (s span, count int) {
 	return s, int(elements)
 }
 
-// Seek returns the place of the first element whose key is not below key, and whether that is
-// its key. There may be only room at the place: see Place.End.
+// Seek returns a cursor at the first element whose key is at least key, and whether the keys are equal. The cursor may
+// be at the end of a leaf; see Cursor.End.
 func (t *Tree) Seek(key []byte) (p Place, found bool) {
 	s, n := t.leaf(&p, key)
 	return p, t.seekAmong(&p, key, s.place(prefixOf(key), n), n)
 }
 
-// nearby is how far most names are at most from where their hash lets expect them.
+// probeRadius is the distance from the interpolated position within which most names are found.
 const nearby = 8
 
-// SeekName is Seek for the element of that name, in a tree that is sorted by their hashes. It fills
-// in the place, which is large.
+// SeekName is like Seek for the element with the given name, in a tree sorted by hash. It fills in p because a Cursor
+// is expensive to copy.
 func (t *Tree) SeekName(p *Place, name []byte) (found bool) {
 	var room [128]byte
 	key := t.Order.AppendNameKey(room[:0], name)
@@ -58,8 +58,8 @@ func (t *Tree) SeekName(p *Place, name []byte) (found bool) {
 	if n == 0 {
 		return false
 	}
-	// Near where its hash lets expect it, as to compare names is quicker than to hash them. Most of a leaf that is in
-	// no cache is not read.
+	// Probe around the interpolated position first. Comparing names is faster than hashing them, and most of an
+	// uncached leaf is not read.
 	likely := t.Order.likely(name)
 	likeliest := s.place(prefixOf(key), n)
 	behind, end := likeliest, p.body.beginOf(likeliest, n)
@@ -83,7 +83,7 @@ func (t *Tree) SeekName(p *Place, name []byte) (found bool) {
 	return t.seekAmong(p, key, likeliest, n)
 }
 
-// isAt makes p the place of an element of the leaf if that has a name.
+// matchAt reports whether element i of the leaf has the given name, and if so moves p to it.
 func (t *Tree) isAt(p *Place, i, offset int, name []byte) bool {
 	if !bytes.Equal(t.Order.name(p.body[offset:offset+p.body.length(i)]), name) {
 		return false
@@ -92,30 +92,29 @@ func (t *Tree) isAt(p *Place, i, offset int, name []byte) bool {
 	return true
 }
 
-// likely tells most elements from the one of a name by a single byte: the name's last one, since numbered
-// names differ there.
+// nameFilter rejects most elements with a different name by comparing a single byte. It uses the name's last byte,
+// since numbered names differ there.
 type likely struct {
-	place int // of the byte in an element
+	place int // offset of that byte in an element
 	last  byte
-	any   bool // the name is one of those that cannot be told so
+	any   bool // the filter does not apply to this name
 }
 
 func (o Order) likely(name []byte) likely {
-	if len(name) == 0 || len(name) >= 0x40 { // the length of a longer field has two bytes
+	if len(name) == 0 || len(name) >= 0x40 { // a longer field has a two-byte length prefix
 		return likely{any: true}
 	}
 	before := [...]int{Whole: 0, Field: 1, AfterScore: ScoreBytes}[o.Named]
 	return likely{place: before + len(name) - 1, last: name[len(name)-1]}
 }
 
-// in tells whether the element at an offset may have the name.
+// mayMatch reports whether the element at offset may have the name.
 func (l *likely) in(body leaf, offset int) bool {
 	at := offset + l.place
 	return l.any || at < len(body) && body[at] == l.last
 }
 
-// seekAmong finds the place of a key in the leaf, which has n elements. It begins at one and goes ever further from
-// there, until the key is between two that it has seen.
+// searchLeaf positions p at key in its leaf of n elements, using a galloping search that starts at element i.
 func (t *Tree) seekAmong(p *Place, key []byte, i, n int) (found bool) {
 	low, high := 0, n // the key is not before low
 	for step := 1; low < high; step *= 2 {

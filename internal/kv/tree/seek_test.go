@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestElementsAreFoundWhereScoresAreEqual looks for every element of a large tree, and for what would be behind it,
-// with one score for all, for some, and for none.
+// TestSeekWithEqualScores seeks every element of a large tree, and a key just after it, when all, some or none of the
+// scores are equal.
 func TestElementsAreFoundWhereScoresAreEqual(t *testing.T) {
 	const n = 8000
 	for _, equal := range []int{n, 100, 1} {

@@ -1,18 +1,19 @@
 package tree
 
-// IsLonger tells whether the leaves have more than so many bytes. It looks at no more of them than
-// it takes to know.
+// IsLargerThan reports whether the encoded elements take more than limit bytes. It stops reading leaves as soon as the
+// answer is known.
 func (t *Tree) IsLonger(than int) bool {
 	if t.Node == 0 {
 		return false
 	}
 	if int64(t.Count) > int64(than) {
-		return true // each has a byte at least
+		return true // every element takes at least one byte
 	}
 	return t.roomBelow(t.Node, t.Height, than) < 0
 }
 
-// roomBelow returns what is left of so many bytes behind the leaves below a node: nothing, if it is negative.
+// remainingBudget subtracts the encoded size of the elements under a node from bytes. It stops early once the result is
+// negative.
 func (t *Tree) roomBelow(id uint32, height uint8, bytes int) int {
 	body := t.Nodes.Node(id)
 	if height == 0 {

@@ -1,36 +1,35 @@
 package tree
 
 const (
-	// maxLeaf is how many bytes a leaf has before it splits, unless one element has more. Where
-	// elements are found by their number there is nothing to look through, and fewer nodes are
-	// more likely in a cache. Go's allocator has little to note for these lengths.
+	// maxLeaf is the size at which a leaf splits, unless it has a single element. Leaves of unordered trees are larger:
+	// they are never searched, and fewer nodes are more likely to stay cached. Both sizes have little overhead in Go's
+	// allocator.
 	maxLeaf           = 2 << 10
 	maxLeafByPosition = 3 << 10
-	// maxHeight is above what 2^32 elements can need.
+	// maxHeight is more than enough for 2^32 elements.
 	maxHeight = 16
 )
 
-// Root is all there is to know of a tree, for whoever keeps it. The zero value is an empty
-// tree.
+// Root is the state that a caller stores to identify a tree. The zero value is an empty tree.
 type Root struct {
 	Node   uint32
-	Count  uint32 // of elements
+	Count  uint32 // number of elements
 	Height uint8  // levels of inner nodes
 }
 
-// Tree is a tree in use.
+// Tree is a handle for operating on a tree.
 type Tree struct {
 	Root
 	Nodes Nodes
 	Order Order
 }
 
-// Place is where an element is or would be. It holds until the tree is changed.
+// Cursor is the position of an element or an insertion point. Any change to the tree invalidates it.
 type Place struct {
-	steps [maxHeight]step // from the root
+	steps [maxHeight]step // from the root to the leaf's parent
 	leaf  uint32
 	body  leaf
-	// offset and index are of the element in the leaf.
+	// offset and index locate the element in the leaf.
 	offset, index int
 }
 
@@ -46,18 +45,17 @@ func (t *Tree) maxLeaf() int {
 	return maxLeaf
 }
 
-// End tells whether there is no element at the place, only room behind the last one of its
-// leaf: see Next.
+// End reports whether the cursor is past the last element of its leaf; see Tree.Next.
 func (p *Place) End() bool { return p.index >= p.body.len() }
 
-// Element returns the element at the place. It is read only, and valid until a change.
+// Element returns the element at the cursor. It is read-only and valid until the tree changes.
 func (p *Place) Element() []byte {
 	end := p.offset + p.body.length(p.index)
 	return p.body[p.offset:end:end]
 }
 
-// At returns the place of an element by its number from 0. The number of elements gives the
-// place behind the last one.
+// At returns a cursor at the element with the given zero-based rank. A rank equal to Count returns the position after
+// the last element.
 func (t *Tree) At(rank uint32) (p Place) {
 	id, count := t.Node, t.Count
 	for level := range int(t.Height) {
@@ -82,14 +80,14 @@ func (p *Place) enter(t *Tree, id uint32) {
 	}
 }
 
-// Skip goes to the next place in the same leaf. There must be an element.
+// Skip advances the cursor within its leaf. The cursor must be at an element.
 func (p *Place) Skip() {
 	p.offset += p.body.length(p.index)
 	p.index++
 }
 
-// Next goes to the next element, from a place without one to the first after it. It returns
-// false at the end of the tree.
+// Next advances the cursor to the next element. From the end of a leaf, that is the first element of the next leaf. It
+// returns false at the end of the tree.
 func (t *Tree) Next(p *Place) bool {
 	if !p.End() {
 		p.Skip()
@@ -97,7 +95,8 @@ func (t *Tree) Next(p *Place) bool {
 	return !p.End() || t.nextLeaf(p)
 }
 
-// Settle goes to the next element if there is none at the place.
+// SkipLeafEnd moves a cursor at the end of a leaf to the next element. It reports whether the cursor is then at an
+// element.
 func (t *Tree) Settle(p *Place) bool { return !p.End() || t.nextLeaf(p) }
 
 func (t *Tree) nextLeaf(p *Place) bool {
@@ -138,7 +137,7 @@ func (t *Tree) previousLeaf(p *Place) bool {
 	return false
 }
 
-// Rank returns the number of the element at the place.
+// Rank returns the zero-based rank of the element at the cursor.
 func (t *Tree) Rank(p *Place) uint32 {
 	rank, below := uint32(p.index), t.Count
 	for _, s := range p.steps[:t.Height] {
@@ -149,8 +148,7 @@ func (t *Tree) Rank(p *Place) uint32 {
 	return rank
 }
 
-// Each calls f for the elements from number rank on until it returns false. f must not change
-// the tree.
+// Each calls f for the elements starting at rank, until f returns false. f must not modify the tree.
 func (t *Tree) Each(rank uint32, f func(element []byte) bool) {
 	if rank >= t.Count {
 		return
@@ -161,7 +159,7 @@ func (t *Tree) Each(rank uint32, f func(element []byte) bool) {
 	}
 }
 
-// EachBack is Each the other way: from number rank down to 0.
+// EachBack is like Each, but iterates backward from rank to 0.
 func (t *Tree) EachBack(rank uint32, f func(element []byte) bool) {
 	if rank >= t.Count {
 		return
@@ -179,8 +177,8 @@ func (t *Tree) EachBack(rank uint32, f func(element []byte) bool) {
 	}
 }
 
-// Insert puts an element before the place. In a tree with an Order that must be where Seek
-// led. The element must not lie in the tree.
+// Insert inserts an element before the cursor. In an ordered tree the cursor must come from Seek for the element's key.
+// The element must not alias the tree.
 func (t *Tree) Insert(p *Place, element []byte) {
 	if t.Node == 0 {
 		t.Root = Root{Node: t.Nodes.New(alone(element), false), Count: 1}
@@ -193,19 +191,19 @@ func (t *Tree) Insert(p *Place, element []byte) {
 	}
 }
 
-// Append puts an element at the end.
+// Append adds an element at the end.
 func (t *Tree) Append(element []byte) {
 	p := t.At(t.Count)
 	t.Insert(&p, element)
 }
 
-// Replace puts another element in the place of one, with the same key if there is an Order.
+// Replace replaces the element at the cursor. In an ordered tree the new element must have the same key.
 func (t *Tree) Replace(p *Place, element []byte) { t.put(p, 1, element) }
 
-// Remove takes out the element at the place.
+// Remove removes the element at the cursor.
 func (t *Tree) Remove(p *Place) { t.cut(p, 1) }
 
-// cut takes out n elements of a leaf, from the place on.
+// removeFromLeaf removes n elements from the cursor's leaf, starting at the cursor.
 func (t *Tree) cut(p *Place, n int) {
 	t.Count -= uint32(n)
 	if t.Count == 0 {
@@ -231,7 +229,7 @@ func (t *Tree) free(id uint32, height uint8) {
 	t.Nodes.Free(id)
 }
 
-// recount adds to the numbers of elements on the way to the place.
+// adjustCounts adds to the element counts along the cursor's path.
 func (t *Tree) recount(p *Place, by int) {
 	for level := range int(t.Height) {
 		s := p.steps[level]
@@ -240,7 +238,7 @@ func (t *Tree) recount(p *Place, by int) {
 	}
 }
 
-// EachLeaf calls f for the elements of each leaf, in order. They are good until it returns.
+// EachLeaf calls f with the elements of each leaf, in order. They are valid only during the call.
 func (t *Tree) EachLeaf(f func(Elements)) {
 	if t.Node == 0 {
 		return

@@ -12,12 +12,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// shelf keeps nodes and notices what is used wrongly.
+// testNodes implements Nodes with a map, and fails the test on any access to a missing node.
 type shelf struct {
 	t     testing.TB
 	nodes map[uint32][]byte
 	last  uint32
-	inner map[uint32]bool // those that were taken as inner nodes
+	inner map[uint32]bool // nodes that were allocated as inner nodes
 }
 
 func (s *shelf) Node(id uint32) []byte {
@@ -41,7 +41,7 @@ func (s *shelf) Free(id uint32) { s.Node(id); delete(s.nodes, id) }
 
 var byHash = Order{By: ByHash, Seed: 5}
 
-// TestATreeIsLikeASlice does to a tree and to a slice the same at random.
+// TestTreeMatchesSliceModel applies the same random edits to a tree and a slice.
 func TestATreeIsLikeASlice(t *testing.T) {
 	for _, order := range []struct {
 		name string
@@ -81,7 +81,7 @@ func TestATreeIsLikeASlice(t *testing.T) {
 func change(t *testing.T, random *rand.Rand, tr *Tree, model [][]byte, grows bool) [][]byte {
 	t.Helper()
 	length := random.IntN(40)
-	if len(model)/300%2 == 0 && random.IntN(100) > 0 { // nearly all of a leaf have the same
+	if len(model)/300%2 == 0 && random.IntN(100) > 0 { // nearly all elements of a leaf have the same length
 		length = 12
 	}
 	if random.IntN(60) == 0 {
@@ -164,7 +164,7 @@ func compare(t *testing.T, tr *Tree, model [][]byte) {
 	}
 }
 
-// check looks at the shape of the tree.
+// checkStructure checks the structural invariants of a subtree.
 func check(t *testing.T, tr *Tree, id uint32, height uint8, count int) {
 	t.Helper()
 	require.Equal(t, height > 0, tr.Nodes.(*shelf).inner[id], "it was taken as the other kind of node")
@@ -208,7 +208,7 @@ func BenchmarkInsert(b *testing.B) {
 	}
 }
 
-// TestNamesOfAllLengthsAreFound looks for what is there, and for what differs from it in one byte.
+// TestNamesOfAllLengthsAreFound seeks names that exist, and names that differ from them in one byte.
 func TestNamesOfAllLengthsAreFound(t *testing.T) {
 	for named, element := range map[Naming]func(name []byte) []byte{
 		Whole:      func(name []byte) []byte { return name },
@@ -235,7 +235,7 @@ func TestNamesOfAllLengthsAreFound(t *testing.T) {
 	}
 }
 
-// TestBothEndsAreChangedAlone: who adds and takes away in turn where a leaf is full pays for one element.
+// TestPushPopAtEndsCopiesNoNodes checks that a push and pop next to a full leaf do not copy any existing node.
 func TestBothEndsAreChangedAlone(t *testing.T) {
 	s := &shelf{t: t, nodes: map[uint32][]byte{}}
 	tr := &Tree{Nodes: s}

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestALockSaysWhyItWasRefused: only a lock that is held is the fault of another process.
+// TestLockErrorExplainsCause checks that the error blames another process only if the lock is held.
 func TestALockSaysWhyItWasRefused(t *testing.T) {
 	dir := t.TempDir()
 	name := filepath.Join(dir, "LOCK")

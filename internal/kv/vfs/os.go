@@ -14,7 +14,8 @@ import (
 
 // OS is the operating system's file system. Its zero value is ready for use.
 type OS struct {
-	// IsWanted, if set, tells whether others want the processor of a thread that would wait for a sync. Then none does.
+	// IsCPUBusy, if set, reports whether other goroutines need the CPU that a thread blocked in a sync would hold. If
+	// so, the sync is done asynchronously.
 	IsWanted func() bool
 }
 
@@ -37,7 +38,7 @@ func (OS) Remove(name string) error { return os.Remove(name) }
 // Rename implements FS.
 func (OS) Rename(oldname, newname string) error { return os.Rename(oldname, newname) }
 
-// MkdirAll implements FS. Directories are made for their owner alone.
+// MkdirAll implements FS. The directories are accessible only to their owner.
 func (OS) MkdirAll(dir string) error { return os.MkdirAll(dir, 0o700) }
 
 // List implements FS.
@@ -62,9 +63,8 @@ func (OS) SyncDir(dir string) error {
 	return f.Sync()
 }
 
-// Lock implements FS with flock, which also excludes a second Lock in the same
-// process. The file stays behind when the lock is released: removing it could
-// let two processes lock two files of one name.
+// Lock implements FS with flock, which also excludes a second Lock in the same process. The file is not removed when
+// the lock is released, because two processes could then lock two different files with the same name.
 func (OS) Lock(name string) (io.Closer, error) {
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -72,7 +72,7 @@ func (OS) Lock(name string) (io.Closer, error) {
 	}
 	err = retry(func() error { return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) })
 	if err != nil {
-		_ = f.Close() // the lock was refused, and that is the error to tell
+		_ = f.Close() // report the lock error instead
 		if errors.Is(err, unix.EWOULDBLOCK) {
 			return nil, fmt.Errorf("another process is using %s: %w", filepath.Dir(name), err)
 		}
@@ -91,15 +91,15 @@ func (OS) Usage(dir string) (Usage, error) {
 	return Usage{Total: s.Blocks * block, Free: s.Bavail * block}, nil
 }
 
-// osFile adds to os.File what File wants beyond it.
+// osFile extends os.File to implement File.
 type osFile struct {
 	*os.File
 	isWanted func() bool // see OS
-	// spared is how many more syncs are not to block a thread, because one took long.
+	// asyncSyncsLeft is the number of upcoming syncs that are asynchronous because an earlier one was slow.
 	spared atomic.Int32
-	// lastSpared is what spared began with the last time.
+	// lastAsyncSyncs is the value that asyncSyncsLeft was last set to.
 	lastSpared atomic.Int32
-	// unsynced is how many bytes were written since the last sync.
+	// unsynced is the number of bytes written since the last sync.
 	unsynced atomic.Int64
 }
 
@@ -126,8 +126,7 @@ func (f *osFile) Size() (int64, error) {
 	return info.Size(), nil
 }
 
-// zeroTo makes [from, size) exist by writing zeros, for volumes that cannot
-// reserve blocks.
+// zeroTo writes zeros to [from, size), for file systems that cannot preallocate blocks.
 func (f *osFile) zeroTo(from, size int64) error {
 	zeros := make([]byte, 1<<20)
 	for from < size {

@@ -8,9 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Preallocate implements File. The blocks are reserved but count as unwritten:
-// the first write to each still changes the file's metadata, so whoever wants
-// SyncData to flush data only writes zeros once, ahead of time.
+// Preallocate implements File. The blocks are reserved but marked unwritten, so the first write to each still changes
+// the file's metadata. A caller that wants SyncData to flush only data must write zeros ahead of time.
 func (f *osFile) Preallocate(size int64) error {
 	have, err := f.Size()
 	if err != nil {
@@ -29,12 +28,12 @@ func (f *osFile) Preallocate(size int64) error {
 	return nil
 }
 
-// A thread that waits for a sync keeps its processor from others, until Go's monitor takes
-// note. For a short sync that costs less than to have no thread wait. A sync of more than
-// bigSync bytes blocks none: who writes so much has much else to do meanwhile. Neither do the
-// sparedSyncs of a file that follow one longer than longSync, and twice as many after each
-// further one, up to mostSpared: a disk that is always slow hardly ever blocks a thread. How
-// long a sync takes that blocks none says little, as whoever hears of its end may have to wait.
+// A thread blocked in a sync holds its Go processor (P) until sysmon retakes it. For a fast sync that is still cheaper
+// than asynchronous I/O. A sync is asynchronous if it covers more than largeSyncBytes, because a process that writes
+// that much has other work to do meanwhile. After a blocking sync slower than slowSyncDuration, the file's next
+// minAsyncSyncs syncs are asynchronous too. That number doubles with each further slow sync, up to maxAsyncSyncs, so a
+// consistently slow disk rarely blocks a thread. Asynchronous syncs are not timed, because their duration includes
+// scheduling delay.
 const (
 	bigSync     = 32 << 10
 	longSync    = time.Millisecond
@@ -68,8 +67,8 @@ func (f *osFile) fdatasync() error {
 	return err
 }
 
-// toSpare returns how many syncs are to block no thread after one that did for so long. last is what it
-// returned before.
+// nextAsyncSyncs returns how many syncs should be asynchronous after a blocking sync that took the given time. last is
+// its previous result.
 func toSpare(last int32, took time.Duration) int32 {
 	if took <= longSync {
 		return 0

@@ -11,5 +11,5 @@ func (f *osFile) Preallocate(size int64) error {
 	return f.zeroTo(have, size)
 }
 
-// SyncData implements File; without fdatasync it syncs everything.
+// SyncData implements File with a full sync, since fdatasync is not available.
 func (f *osFile) SyncData() error { return f.Sync() }

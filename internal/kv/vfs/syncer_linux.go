@@ -10,15 +10,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// syncer has the kernel sync a file while no thread waits for it: Linux AIO does the
-// work, and an eventfd tells Go's poller of the end as if it were a connection. A thread
-// that blocks in fdatasync keeps its processor from everybody else until Go's monitor
-// notices, which is a long time for a process that has only one.
+// syncer syncs a file without blocking a thread. Linux AIO performs the sync, and an eventfd signals completion to Go's
+// network poller. A thread blocked in fdatasync would hold its Go processor (P) until sysmon retakes it, which is a
+// long stall for a process that has only one.
 type syncer struct {
-	context uintptr // of io_setup; it has one operation at a time
+	context uintptr // from io_setup; holds one operation at a time
 	event   int     // the eventfd
 	poll    syscall.RawConn
-	step    func(uintptr) bool // onEvent, so that a sync allocates nothing
+	step    func(uintptr) bool // s.onEvent, bound once so that a sync does not allocate
 
 	request  iocb
 	requests [1]*iocb
@@ -26,7 +25,7 @@ type syncer struct {
 	err      error
 }
 
-// iocb and ioEvent are the structures of linux/aio_abi.h, as far as a sync needs them.
+// iocb and ioEvent mirror the structures in linux/aio_abi.h. Only the fields that a sync needs are named.
 type iocb struct {
 	_         [2]uint64
 	operation uint16
@@ -48,12 +47,11 @@ const (
 	aioTellEvent = 1 // IOCB_FLAG_RESFD
 )
 
-// syncers are those that nobody uses right now. There are as many as there ever were
-// syncs at one time.
+// syncers is the pool of idle syncers. It grows to the peak number of concurrent syncs.
 var syncers struct {
 	sync.Mutex
 	idle    []*syncer
-	refused bool // the system has no AIO for us: an old kernel, a sandbox, or its limit is reached
+	refused bool // AIO is unavailable: an old kernel, a sandbox, or the system limit was reached
 }
 
 func takeSyncer() *syncer {
@@ -87,7 +85,7 @@ func newSyncer() (*syncer, error) {
 	var err error
 	if s.event, err = unix.Eventfd(0, unix.EFD_NONBLOCK|unix.EFD_CLOEXEC); err == nil {
 		f := os.NewFile(uintptr(s.event), "eventfd")
-		if err = f.SetReadDeadline(time.Time{}); err == nil { // else the poller did not take it, and a sync would have no end
+		if err = f.SetReadDeadline(time.Time{}); err == nil { // fails if the poller rejected the file; a sync would then hang
 			s.poll, err = f.SyscallConn()
 		}
 	}
@@ -98,7 +96,7 @@ func newSyncer() (*syncer, error) {
 	return s, nil
 }
 
-// sync makes a file's data durable. begun is false when the kernel did not take that on.
+// sync makes a file's data durable. submitted is false if the kernel rejected the request.
 func (s *syncer) sync(fd uintptr) (begun bool, err error) {
 	s.request = iocb{operation: aioFdatasync, file: uint32(fd), flags: aioTellEvent, eventFile: uint32(s.event)}
 	s.begun, s.err = false, nil
@@ -108,8 +106,8 @@ func (s *syncer) sync(fd uintptr) (begun bool, err error) {
 	return s.begun, s.err
 }
 
-// onEvent is called before the poller waits, and whenever it was woken. The poller hears of
-// every signal of an eventfd, so the count in it need not be read.
+// onEvent is called before the poller waits and after each wakeup. The poller sees every signal of an eventfd, so its
+// counter need not be read.
 func (s *syncer) onEvent(uintptr) (done bool) {
 	if !s.begun {
 		_, _, errno := unix.Syscall(unix.SYS_IO_SUBMIT, s.context, 1, uintptr(unsafe.Pointer(&s.requests)))
@@ -133,8 +131,8 @@ func (s *syncer) onEvent(uintptr) (done bool) {
 	return n > 0 || s.err != nil
 }
 
-// fdatasync makes a file's data durable while no thread waits for it. begun is false when the
-// system does not do that.
+// asyncFdatasync makes a file's data durable without blocking a thread. submitted is false if the system does not
+// support that.
 func fdatasync(fd uintptr) (begun bool, err error) {
 	s := takeSyncer()
 	if s == nil {

@@ -32,7 +32,7 @@ func TestASyncerSyncsAgainAndAgain(t *testing.T) {
 	}
 }
 
-// TestASyncerRefusesWhatCannotBeSynced, such as a pipe, and can go on.
+// TestSyncerRejectsUnsyncableFile checks that a syncer rejects a pipe and remains usable.
 func TestASyncerRefusesWhatCannotBeSynced(t *testing.T) {
 	s := newTestSyncer(t)
 	r, w, err := os.Pipe()
@@ -50,7 +50,7 @@ func TestASyncerRefusesWhatCannotBeSynced(t *testing.T) {
 	require.True(t, begun)
 }
 
-// TestSyncsAtOneTime has many files synced at a time, in both ways.
+// TestConcurrentSyncs syncs many files concurrently, both synchronously and asynchronously.
 func TestSyncsAtOneTime(t *testing.T) {
 	dir := t.TempDir()
 	var all sync.WaitGroup
@@ -75,7 +75,7 @@ func TestSyncsAtOneTime(t *testing.T) {
 	all.Wait()
 }
 
-// TestABigSyncBlocksNoThread, and a small one does.
+// TestLargeSyncIsAsync checks that only a sync above largeSyncBytes uses AIO.
 func TestABigSyncBlocksNoThread(t *testing.T) {
 	newTestSyncer(t)
 	f, err := OS{}.Create(filepath.Join(t.TempDir(), "file"))
@@ -85,7 +85,7 @@ func TestABigSyncBlocksNoThread(t *testing.T) {
 	for _, write := range []struct{ bytes, syncers int }{{100, 0}, {bigSync, 0}, {bigSync + 1, 1}} {
 		_, err := f.WriteAt(make([]byte, write.bytes), 0)
 		require.NoError(t, err)
-		f.(*osFile).spared.Store(0) // the one before may have taken long
+		f.(*osFile).spared.Store(0) // the previous sync may have been slow
 		require.NoError(t, f.SyncData())
 		require.Len(t, syncers.idle, write.syncers, "%d bytes", write.bytes)
 	}

@@ -1,26 +1,23 @@
-// Package vfs is the file system that ringkv's durable parts see.
+// Package vfs is the file system interface used by ringkv's storage layer.
 //
-// Every byte that a node keeps goes through FS, so a test can put a file system
-// under the real code that loses what was not synced, fails an fsync or runs
-// full (see the crashfs subpackage). OS is the real one.
+// Everything that a node persists goes through FS, so tests can run the real code on a file system that loses unsynced
+// data, fails an fsync or runs out of space (see the crashfs subpackage). OS is the real implementation.
 //
-// What the code above may rely on, and nothing more:
+// Callers may rely only on the following:
 //   - Data written to a File survives a crash only after Sync or SyncData
-//     returned nil.
-//   - A created, renamed or removed name survives a crash only after SyncDir
-//     on its directory returned nil.
-//   - After a failed Sync or SyncData nothing is known about the unsynced data
-//     of that file, and calling it again proves nothing.
+//     has returned nil.
+//   - A creation, rename or removal survives a crash only after SyncDir on
+//     the directory has returned nil.
+//   - After a failed Sync or SyncData, the state of the file's unsynced data is
+//     unknown, and a successful retry proves nothing.
 package vfs
 
 import "io"
 
-// FS is a file system. Names are slash-separated paths as the os package takes
-// them. Errors satisfy errors.Is with os.ErrNotExist, os.ErrExist and
-// syscall.ENOSPC where those apply.
+// FS is a file system. Names are slash-separated paths, as in package os. Errors match os.ErrNotExist, os.ErrExist and
+// syscall.ENOSPC with errors.Is where those apply.
 type FS interface {
-	// Create makes an empty file for reading and writing, replacing one of
-	// that name.
+	// Create creates an empty file for reading and writing, replacing any existing file.
 	Create(name string) (File, error)
 	// Open opens a file for reading.
 	Open(name string) (File, error)
@@ -30,16 +27,16 @@ type FS interface {
 	Remove(name string) error
 	// Rename moves a file, replacing the target atomically.
 	Rename(oldname, newname string) error
-	// MkdirAll makes a directory and its parents.
+	// MkdirAll creates a directory and any missing parents.
 	MkdirAll(dir string) error
 	// List returns the names in a directory, without their path, sorted.
 	List(dir string) ([]string, error)
-	// SyncDir makes the names in a directory durable.
+	// SyncDir makes a directory's entries durable.
 	SyncDir(dir string) error
-	// Lock takes an exclusive lock on a file, which it makes if missing, and
-	// fails at once when another process holds it. Close releases it.
+	// Lock takes an exclusive lock on a file, creating the file if necessary. It fails immediately if another process
+	// holds the lock. Close releases it.
 	Lock(name string) (io.Closer, error)
-	// Usage tells the size and the free space of the volume that holds dir.
+	// Usage returns the capacity and free space of the volume that holds dir.
 	Usage(dir string) (Usage, error)
 }
 
@@ -50,8 +47,8 @@ type File interface {
 	io.WriterAt
 	// Size returns the length of the file in bytes.
 	Size() (int64, error)
-	// Preallocate makes sure that [0, size) exists, reads as zeros where it
-	// was never written, and has its blocks reserved on the volume.
+	// Preallocate extends the file to at least size bytes and reserves its blocks on the volume. Unwritten bytes read
+	// as zeros.
 	Preallocate(size int64) error
 	// Sync makes data and metadata durable (fsync).
 	Sync() error
@@ -60,8 +57,8 @@ type File interface {
 	SyncData() error
 }
 
-// Usage is the room on a volume, in bytes.
+// Usage is the capacity and free space of a volume, in bytes.
 type Usage struct {
 	Total uint64
-	Free  uint64 // what an unprivileged process can still write
+	Free  uint64 // available to an unprivileged process
 }

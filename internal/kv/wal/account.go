@@ -1,57 +1,56 @@
 package wal
 
-// account keeps track of records that are missing.
+// lossTracker accounts for missing records during replay.
 //
-// The serials say how many records were lost at a place. The next record of each
-// partition says by its sequence how many of them were that partition's, and so
-// does the next checkpoint. If that adds up, a partition without a later record has
-// lost nothing. If not, it could have.
+// A gap in the serial numbers gives the number of records lost at a position. The sequence number of each partition's
+// next record, or of its next checkpoint, gives how many of them belonged to that partition. If all lost records can be
+// attributed this way, a partition with no later record has lost nothing. Otherwise it may have.
 type account struct {
-	scan   *segmentScan // the segment
-	oldest bool         // it is the first one
+	scan   *segmentScan // the current segment
+	oldest bool         // the current segment is the oldest one
 	damage []Damage
 
-	serial  uint32 // of the next record
-	started bool   // serial is known
-	ordinal uint64 // counts the records that were applied
+	serial  uint32 // expected serial of the next record
+	started bool   // serial is valid
+	ordinal uint64 // number of records applied so far
 
-	hole     Place  // where records were missing last; Segment 0: nowhere
-	holeAt   uint64 // the ordinal then
-	open     bool   // the serial of the next record will say how many are missing in the last Damage
-	lostSum  int64  // records that are missing, but for those of checkpoints
-	foundSum int64  // of those, how many are known to be whose
+	hole     Place  // position of the latest gap; Segment is 0 if there is none
+	holeAt   uint64 // value of ordinal at that gap
+	open     bool   // the size of the last Damage is unknown until the next record is read
+	lostSum  int64  // missing records, excluding checkpoint records
+	foundSum int64  // missing records that are attributed to a partition
 }
 
-// unknownLoss is more than can ever be found again.
+// unknownLoss is a loss count too large ever to be fully attributed.
 const unknownLoss = 1 << 40
 
 func (a *account) begin(s *segmentScan, oldest bool) {
 	a.scan, a.oldest = s, oldest
 	switch {
-	case s.header == nil: // nobody knows what was in it; the next record may tell
+	case s.header == nil: // the next record may reveal how much is missing
 		a.bad(Damage{Segment: s.number, Bytes: recordsStart, Reason: "both copies of the segment header are unreadable"})
 	case oldest:
 		a.serial, a.started = s.header.firstSerial, true
 	}
 }
 
-// bad takes note of a place where records were.
+// recordDamage opens a gap at a position that should hold records.
 func (a *account) bad(d Damage) {
 	a.damage = append(a.damage, d)
 	a.hole, a.holeAt = Place{d.Segment, d.Offset}, a.ordinal
 	a.open = true
 }
 
-// misses says whether there were records before rec that are missing.
+// hasGapBefore reports whether records are missing before rec.
 func (a *account) misses(rec *Record) bool {
 	return a.open || a.started && rec.Serial != a.serial
 }
 
-// jump accounts for the records that are missing before rec.
+// accountGapBefore accounts for the records missing before rec.
 func (a *account) jump(rec *Record) {
 	if !a.started { // the header of the oldest segment is lost
 		a.open = false
-		if rec.Offset > recordsStart { // and what came first
+		if rec.Offset > recordsStart { // and so are its first records
 			a.lostSum += unknownLoss
 		}
 		return
@@ -59,7 +58,7 @@ func (a *account) jump(rec *Record) {
 	a.reach(rec.Serial, rec.Place)
 }
 
-// reach accounts for the records between the last one and a serial.
+// advanceSerial accounts for the records missing between the last record read and serial.
 func (a *account) reach(serial uint32, at Place) {
 	n := serial - a.serial
 	if n == 0 {
@@ -75,9 +74,8 @@ func (a *account) reach(serial uint32, at Place) {
 	a.serial = serial
 }
 
-// lossOf returns how many of the next n records cannot be said to be those of a
-// checkpoint, which only repeats what the records before it say. The oldest
-// checkpoint is another matter: what was in it cannot be found anywhere else.
+// countLost returns how many of the next n records count as lost. Checkpoint records do not count, because they only
+// repeat earlier records. The exception is the checkpoint of the oldest segment, whose content exists nowhere else.
 func (a *account) lossOf(n uint32) int64 {
 	h := a.scan.header
 	if n >= 1<<31 || h == nil && a.oldest {
@@ -94,10 +92,10 @@ func (a *account) lossOf(n uint32) int64 {
 	return int64(n) - repeated
 }
 
-// belong notes whose n of the missing records were.
+// attribute records that the partition of n missing records is known.
 func (a *account) belong(n uint32) { a.foundSum += int64(n) }
 
-// placeOfLoss returns where the records were that are missing before rec.
+// gapPosition returns the position of the records missing before rec.
 func (a *account) placeOfLoss(rec *Record) Place {
 	if a.hole.Segment != 0 {
 		return a.hole
@@ -105,15 +103,15 @@ func (a *account) placeOfLoss(rec *Record) Place {
 	return rec.Place
 }
 
-// mayMiss says whether a partition could have lost a record, although its next one
-// does not say so: because there is none.
+// mayHaveLostRecords reports whether an unattributed loss could belong to a partition, because the partition has no
+// record after the gap that would rule it out.
 func (a *account) mayMiss(v *view) bool {
 	return a.lostSum > a.foundSum && v.seen <= a.holeAt
 }
 
-// end accounts for what is missing before the end of the log, where nothing
-// follows. The header may know the serial that comes next. If what is there last
-// cannot be read, there could have been more behind it, unless the log was closed.
+// accountLogEnd accounts for records missing at the end of the log, where no later record reveals the gap. The header
+// may hold the next serial. If the last bytes are unreadable, any number of records may have followed them, unless the
+// log was closed cleanly.
 func (a *account) end(end int64) {
 	h := a.scan.header
 	at := Place{a.scan.number, end}

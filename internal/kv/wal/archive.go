@@ -1,28 +1,28 @@
 package wal
 
-// Entries that are to be archived elsewhere stay until they are: the log is what they are read from.
-// But whoever archives them must never be the reason for a full volume, so there are limits, and what
-// is dropped by them is missing in the archive.
+// Entries are retained until they have been archived, because the archiver reads them from the log. A slow archiver
+// must never fill the volume, so the backlog is limited. Entries dropped because of these limits leave a gap in the
+// archive.
 const (
-	// backlogShare is which part of the volume they may take: a tenth.
+	// backlogVolumeDivisor limits the backlog to a tenth of the volume.
 	backlogShare = 10
-	// backlogEntries is how many there may be: each takes 12 bytes of memory.
+	// maxBacklogEntries limits the number of entries, each of which takes 12 bytes of memory.
 	backlogEntries = 5 << 20
 )
 
-// KeepForArchive says whether entries are archived. If so, those of a partition stay until Archived
-// says that they are.
+// KeepForArchive enables or disables retention for the archive. While it is enabled, a partition's entries are retained
+// until MarkArchived covers them.
 func (l *Log) KeepForArchive(on bool) { l.archiving.Store(on) }
 
-// Archived says that the entries up to an index need not be kept for the archive any more.
+// MarkArchived records that the entries up to index no longer need to be retained for the archive.
 func (g *Group) Archived(index uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.archived = max(g.archived, index)
 }
 
-// unarchived returns the oldest segment with entries that are not archived, and how many entries
-// are read from segments.
+// oldestUnarchived returns the oldest segment that holds unarchived entries, and the number of entries that are on disk
+// only.
 func (g *Group) unarchived() (segment uint32, entries int, ok bool) {
 	g.mu.RLock()
 	defer g.mu.RUnlock()
@@ -38,8 +38,8 @@ func (g *Group) unarchived() (segment uint32, entries int, ok bool) {
 	return at.segment, g.filed.len(), at.segment != 0
 }
 
-// keepsForArchive tells whether a segment that nothing else needs must stay. backlog is how many
-// bytes of such segments there are.
+// neededForArchive reports whether an otherwise obsolete segment must be retained for the archive. backlog is the total
+// size of the obsolete segments.
 func (k *keeper) keepsForArchive(segment uint64, backlog int64) bool {
 	if !k.archiving.Load() || k.isShort() {
 		return false

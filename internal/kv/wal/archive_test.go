@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// filled returns a log of 100 entries that only an archive still wants.
+// logWithArchiveBacklog returns a log with 100 entries that only the archive still needs.
 func filled(t *testing.T, fs *crashfs.FS) *script {
 	s := started(t, fs, func(o *wal.Options) { o.KeepForArchive = true })
 	for i := uint64(1); i <= 100; i++ {
@@ -20,7 +20,7 @@ func filled(t *testing.T, fs *crashfs.FS) *script {
 	return s
 }
 
-// compact has the log look for what can go.
+// compact writes a snapshot record, which makes the log check for obsolete segments.
 func compact(log *wal.Log) {
 	done := make(chan struct{})
 	log.Append(&wal.Write{Partition: 1, Replica: 1, Snapshot: &wal.SnapshotRef{Term: 1, Index: 100}, Done: func() { close(done) }})
@@ -38,7 +38,7 @@ func TestEntriesStayUntilTheyAreArchived(t *testing.T) {
 	require.NoError(t, s.log.Close())
 	o := options(fs)
 	o.KeepForArchive = true
-	log, _, err := wal.Open(o) // which looks at once for what can go
+	log, _, err := wal.Open(o) // immediately checks for obsolete segments
 	require.NoError(t, err)
 	es, err := log.Group(1).Entries(1, 101, 1<<20)
 	require.NoError(t, err)
@@ -59,7 +59,7 @@ func TestAnArchiveDoesNotFillTheVolume(t *testing.T) {
 	s := filled(t, fs)
 	first := s.log.Group(1).FirstIndex()
 	require.EqualValues(t, 1, first)
-	fs.SetSize(1 << 20) // of which a tenth may be kept
+	fs.SetSize(1 << 20) // the backlog may use a tenth of this
 	compact(s.log)
 	becomes(t, 1, s.log.Group(1))
 	require.Less(t, s.log.Group(1).FirstIndex(), uint64(60))

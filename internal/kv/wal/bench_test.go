@@ -11,9 +11,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// BenchmarkAppend measures a round of writes, each of one entry of 256 bytes for a
-// partition of its own with its hard state, until all are durable. In memory it is
-// what the log itself costs; on the disk it is mostly the disk.
+// BenchmarkAppend measures the time until a round of writes is durable. Each write holds a 256-byte entry and the hard
+// state of a different partition. The in-memory variant measures the log's own overhead; the disk variant mostly
+// measures the disk.
 func BenchmarkAppend(b *testing.B) {
 	for _, disk := range []string{"memory", "disk"} {
 		for _, writes := range []int{1, 64} {
@@ -61,8 +61,7 @@ func benchmarkAppend(b *testing.B, disk string, writes int) {
 	b.ReportMetric(float64(s.Sync.Sum.Nanoseconds())/float64(max(1, s.Sync.Count)), "ns/sync")
 }
 
-// BenchmarkEntriesFromFiles measures reading 64 entries of 256 bytes back that are
-// not in memory any more.
+// BenchmarkEntriesFromFiles measures reading 64 entries of 256 bytes that are no longer cached.
 func BenchmarkEntriesFromFiles(b *testing.B) {
 	l, _, err := wal.Open(wal.Options{FS: vfs.OS{}, Dir: b.TempDir(), NodeID: "n", TailBytes: 1})
 	require.NoError(b, err)

@@ -10,8 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// recovered opens what a crash left, checks it against the history, and returns the
-// open log.
+// recoverAndCheck opens the log after a crash, checks it against the history, and returns it.
 func recovered(t *testing.T, fs *crashfs.FS, h *history) *wal.Log {
 	t.Helper()
 	l, rec, err := wal.Open(options(fs))
@@ -21,13 +20,12 @@ func recovered(t *testing.T, fs *crashfs.FS, h *history) *wal.Log {
 	return l
 }
 
-// TestACrashAnywhereLosesNothingAcknowledged runs a script again and again, with a
-// crash one operation later each time.
+// TestCrashAtAnyPointKeepsAcknowledgedWrites runs a script repeatedly, crashing one operation later each time.
 func TestACrashAnywhereLosesNothingAcknowledged(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		change func(*wal.Options)
-		// lazy: what is acknowledged survives the process, not the machine.
+		// lazy means that acknowledged writes survive a process crash but not a machine crash.
 		lazy bool
 	}{
 		{name: "plain"},
@@ -56,8 +54,7 @@ func TestACrashAnywhereLosesNothingAcknowledged(t *testing.T) {
 					}
 					t.Logf("stopped after %d operations, kept %g", stop, keep)
 					checkCrash(t, fs.Crash(keep, seed+uint64(stop*10+i)), &h, keep, stop)
-					// The process ends first, and the machine while the next one
-					// recovers.
+					// The process is killed first, and the machine crashes during the following recovery.
 					checkCrash(t, fs.Kill(), &h, keep, stop)
 				}
 				if finished {
@@ -69,7 +66,7 @@ func TestACrashAnywhereLosesNothingAcknowledged(t *testing.T) {
 	}
 }
 
-// checkCrash crashes once more while the log recovers, and then recovers twice.
+// checkCrash crashes again during recovery, and then recovers twice.
 func checkCrash(t *testing.T, fs *crashfs.FS, h *history, keep float64, stop int) {
 	fs.StopAfter(stop % 7)
 	if l, _, err := wal.Open(options(fs)); err == nil {

@@ -12,8 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// wholeLog returns a log of several segments that was closed in order, and the
-// names of its files.
+// intactLog returns a cleanly closed log of several segments, its history, and the names of its files.
 func wholeLog(t *testing.T, seed uint64) (*crashfs.FS, *history, []string) {
 	s, err := newScript(crashfs.New(), seed, nil)
 	require.NoError(t, err)
@@ -33,8 +32,8 @@ func wholeLog(t *testing.T, seed uint64) (*crashfs.FS, *history, []string) {
 	return fs, &s.history, files
 }
 
-// TestDamageAnywhereIsNamedOrHarmless spoils a log that was closed in order, in all
-// files and all ways. Whoever is not refused has everything.
+// TestCorruptionIsReportedOrHarmless corrupts the files of a cleanly closed log in various ways. Every replica that is
+// not quarantined must have all its data.
 func TestDamageAnywhereIsNamedOrHarmless(t *testing.T) {
 	seed := testSeed(t)
 	rng := rand.New(rand.NewPCG(seed, 3))
@@ -71,7 +70,7 @@ func TestDamageAnywhereIsNamedOrHarmless(t *testing.T) {
 			require.NotEmpty(t, r.Reason, "partition %d", p)
 			require.NotZero(t, r.Segment, "partition %d", p)
 		}
-		if !twice { // otherwise what was lost and what promised it can both be gone
+		if !twice { // two corruptions can destroy both the data and the evidence that it was synced
 			h.prefix(t, l, rec)
 		}
 		require.NoError(t, l.Close())
@@ -81,14 +80,14 @@ func TestDamageAnywhereIsNamedOrHarmless(t *testing.T) {
 	require.Positive(t, harmless)
 }
 
-// spoil damages one of the files and says how.
+// corruptRandomFile damages one of the files and returns a description of the damage.
 func spoil(t *testing.T, fs *crashfs.FS, files []string, rng *rand.Rand) string {
 	name := files[rng.IntN(len(files))]
 	p, err := fs.ReadFile(name)
 	if err != nil || len(p) == 0 {
 		return "nothing"
 	}
-	used := len(strings.TrimRight(string(p), "\x00")) // not only the zeros at the end
+	used := len(strings.TrimRight(string(p), "\x00")) // aim at the data, not the trailing zeros
 	off := int64(rng.IntN(min(len(p), used+100)))
 	switch k := rng.IntN(10); {
 	case k < 5:
@@ -113,8 +112,8 @@ func spoil(t *testing.T, fs *crashfs.FS, files []string, rng *rand.Rand) string 
 	}
 }
 
-// TestALostNewestSegmentIsMissed removes the last file of a log: all that was in it
-// is lost, and everybody could have lost something.
+// TestMissingNewestSegmentIsDetected removes the last segment of a log. Any replica may have had data in it, so all are
+// quarantined.
 func TestALostNewestSegmentIsMissed(t *testing.T) {
 	fs, h, _ := wholeLog(t, 1)
 	newest, _, _ := layout(t, fs)

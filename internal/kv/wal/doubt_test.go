@@ -9,8 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// cutLog returns a log whose last entry, acknowledged, has rotted into something that
-// looks like an unfinished write.
+// logWithTornTail returns a log whose last acknowledged entry is corrupted so that it looks like a torn write.
 func cutLog(t *testing.T) *crashfs.FS {
 	fs := crashfs.New()
 	l, _, err := wal.Open(options(fs))
@@ -25,8 +24,8 @@ func cutLog(t *testing.T) *crashfs.FS {
 	return image
 }
 
-// TestALastBatchThatIsNothingButZerosIsMissed: it had sectors of its own, and nothing of
-// it is left. Nobody doubts a log where nothing is missing.
+// TestZeroedLastBatchIsDetected zeroes a last batch that has its sectors to itself, leaving no trace of it. The tail
+// must then be unverified, whereas that of an undamaged log must not.
 func TestALastBatchThatIsNothingButZerosIsMissed(t *testing.T) {
 	fs := crashfs.New()
 	l, _, err := wal.Open(options(fs))
@@ -65,7 +64,7 @@ func store(t *testing.T, l *wal.Log, w *wal.Write) {
 	<-done
 }
 
-// doubtful opens a log, and tells whether its replica is in doubt.
+// openAndCheckTail opens a log and reports whether its tail is unverified.
 func doubtful(t *testing.T, fs *crashfs.FS) (*wal.Log, bool) {
 	l, rec, err := wal.Open(options(fs))
 	require.NoError(t, err)
@@ -75,11 +74,11 @@ func doubtful(t *testing.T, fs *crashfs.FS) (*wal.Log, bool) {
 	return l, l.Doubtful()
 }
 
-// TestDoubtAboutTheEndOfTheLogStaysUntilItsOwnerEndsIt: neither a crash, nor a stop in
-// order, nor a new segment makes the log forget that something was cut.
+// TestUnverifiedTailPersistsUntilVerified checks that the flag survives a crash, a clean shutdown and a segment
+// rollover.
 func TestDoubtAboutTheEndOfTheLogStaysUntilItsOwnerEndsIt(t *testing.T) {
 	fs := cutLog(t)
-	for stop := 1; ; stop++ { // a crash anywhere while the log recovers
+	for stop := 1; ; stop++ { // crash at every point of the recovery
 		image := fs.Crash(1, 0)
 		image.StopAfter(stop)
 		l, _, err := wal.Open(options(image))
@@ -112,7 +111,7 @@ func TestDoubtAboutTheEndOfTheLogStaysUntilItsOwnerEndsIt(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
-// TestNobodyIsInDoubtAfterTheDoubtEnded ends it, and stops in order or crashes.
+// TestVerifiedTailSurvivesRestart checks that the tail stays verified after a clean shutdown and after a crash.
 func TestNobodyIsInDoubtAfterTheDoubtEnded(t *testing.T) {
 	fs := cutLog(t)
 	l, still := doubtful(t, fs)

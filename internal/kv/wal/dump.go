@@ -7,19 +7,17 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 )
 
-// DumpItem is one thing that Dump found: a record, or a place without one.
+// DumpItem is a record or a damaged region found by Dump.
 type DumpItem struct {
 	// Record is valid if Damage is nil. Its payload is valid until the next item.
 	Record Record
-	// Damage is a place that cannot be read, or (if Torn) what comes after the
-	// last record.
+	// Damage is an unreadable region or, if Torn is set, the torn write after the last record.
 	Damage *Damage
 	Torn   bool
 }
 
-// Dump goes through all records of a log as they are on the disk, in order. It
-// changes nothing and needs no lock; of a log in use it may see the newest records
-// half written. After an error it ends.
+// Dump iterates over all records of a log in on-disk order. It modifies nothing and takes no lock, so the newest
+// records of a log in use may appear partially written. Iteration stops after an error.
 func Dump(fs vfs.FS, dir string) iter.Seq2[DumpItem, error] {
 	return func(yield func(DumpItem, error) bool) {
 		if err := dump(fs, dir, func(i DumpItem) bool { return yield(i, nil) }); err != nil {
@@ -62,8 +60,8 @@ func dump(fs vfs.FS, dir string, yield func(DumpItem) bool) error {
 	})
 }
 
-// DumpSnapshot says what a snapshot record, or the snapshot in a checkpoint, refers
-// to. It returns nil for other records, and for a checkpoint without a snapshot.
+// DumpSnapshot returns the snapshot referenced by a snapshot or checkpoint record. It returns nil for other records,
+// and for a checkpoint without a snapshot.
 func (r *Record) DumpSnapshot() (*SnapshotRef, error) {
 	switch {
 	case r.Type == TypeSnapshot:

@@ -3,7 +3,7 @@ package wal
 // maxOffset is the largest offset in a segment that a location can hold.
 const maxOffset = 1<<32 - 1
 
-// writeBytes returns how many bytes the records of a write take.
+// encodedSize returns the total size in bytes of a write's records.
 func writeBytes(w *Write) int64 {
 	var n int64
 	for i := range w.Entries {
@@ -29,7 +29,7 @@ func writeBytes(w *Write) int64 {
 
 func snapshotRefBytes(s *SnapshotRef) int { return 15 + len(s.File) + len(s.Meta) }
 
-// encode adds a write to the batch, and brings the state forward by it.
+// encode adds a write to the batch and applies it to the writer's state.
 func (w *writer) encode(q *queued) {
 	left := q.records()
 	if q.Meta != nil {
@@ -46,7 +46,7 @@ func (w *writer) encode(q *queued) {
 	w.batch = append(w.batch, *q)
 }
 
-// encodeReplica adds the left records of a write that concern its partition.
+// encodeReplica adds the remaining records of a write, which belong to its partition.
 func (w *writer) encodeReplica(q *queued, left int) {
 	s := w.state.of(q.Partition)
 	add := func(r Record, payload []byte) {
@@ -55,8 +55,8 @@ func (w *writer) encodeReplica(q *queued, left int) {
 		r.Partition, r.Sequence, r.Last = q.Partition, s.sequence, left == 0
 		w.add(r, payload)
 	}
-	// What says who a replica is and whom it voted for is never left to an Interval:
-	// a replica that forgets that could vote twice, or come back after its removal.
+	// A replica's identity and vote are synced immediately even with an Interval: a replica that lost them could vote
+	// twice, or reappear after its removal.
 	newTerm := q.HardState != nil && (q.HardState.Term != s.hard.Term || q.HardState.Vote != s.hard.Vote)
 	w.pledged = w.pledged || q.Tombstone != 0 || q.Create != nil || newTerm && !q.NoSync
 	w.termOpen = w.termOpen || newTerm
@@ -89,7 +89,7 @@ func (w *writer) encodeReplica(q *queued, left int) {
 	}
 }
 
-// settleLater notes what may be done once a write is durable.
+// deferUntilSynced queues the work that must wait until a write is durable.
 func (w *writer) settleLater(q *queued, before, after *SnapshotRef) {
 	if before != nil && before.File != "" && (after == nil || after.File != before.File) {
 		w.durable.files = append(w.durable.files, before.File)
@@ -115,8 +115,7 @@ func (w *writer) add(r Record, payload []byte) {
 	w.chain.add(crc)
 }
 
-// checkpoint adds everything small that the log knows, to begin a segment with.
-// It must be the first in an empty buffer.
+// checkpoint adds the checkpoint records that start a segment: all state except the entries. The buffer must be empty.
 func (w *writer) checkpoint() {
 	h := w.header
 	h.firstSerial, h.checkpointCount = w.serial, 0

@@ -7,7 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// A log takes writes of many partitions, and has them again after the next Open.
+// A log accepts writes for many partitions and recovers them on the next Open.
 func Example() {
 	dir, err := os.MkdirTemp("", "wal")
 	check(err)

@@ -5,8 +5,7 @@ import (
 	"hash/crc32"
 )
 
-// SetFormatVersion changes the version in all copies of a segment's header, as
-// another version of the program would have written them.
+// SetFormatVersion changes the version in all copies of a segment's header, as if another release had written them.
 func SetFormatVersion(segment []byte, version uint32) {
 	for _, off := range []int{0, noteOffset1, noteOffset2} {
 		p := segment[off : off+headerBytes]
@@ -15,7 +14,7 @@ func SetFormatVersion(segment []byte, version uint32) {
 	}
 }
 
-// NotedOffset returns how far a segment is synced, as its newest note says.
+// SyncedOffset returns the offset recorded in a segment's newest sync marker.
 func NotedOffset(segment []byte) int64 {
 	h, _, _ := bestHeader(segment, binary.LittleEndian.Uint64(segment[16:]))
 	return h.notedOffset

@@ -28,14 +28,14 @@ func started(t *testing.T, fs *crashfs.FS, change func(*wal.Options)) *script {
 	return s
 }
 
-// TestAFailedWriteOrSyncIsFinal lets the disk fail once. The log must not try
-// again, and nothing may be acknowledged any more.
+// TestFailedWriteOrSyncIsFatal injects a single disk error. The log must neither retry nor acknowledge any further
+// write.
 func TestAFailedWriteOrSyncIsFinal(t *testing.T) {
 	for _, op := range []crashfs.Op{crashfs.OpWrite, crashfs.OpSync} {
 		for _, errno := range []error{syscall.EIO, syscall.ENOSPC} {
 			t.Run(fmt.Sprint(op, " ", errno), func(t *testing.T) {
 				fs := crashfs.New()
-				s := started(t, fs, func(o *wal.Options) { o.SegmentBytes = 1 << 20 }) // no other is prepared
+				s := started(t, fs, func(o *wal.Options) { o.SegmentBytes = 1 << 20 }) // no second segment is prepared
 				require.True(t, s.do(put(1, 1, 100)))
 				fs.Fail(op, "", 1, errno)
 				require.False(t, s.do(put(1, 2, 100)), "acknowledged")
@@ -53,19 +53,18 @@ func TestAFailedWriteOrSyncIsFinal(t *testing.T) {
 	}
 }
 
-// TestWhatAFailedSyncForgotIsWrittenAgain: the process ends after a failed sync,
-// and starts again on a machine that still shows it the pages. It may only go on
-// with what is on the disk.
+// TestOpenRewritesTailAfterFailedSync restarts the process after a failed sync, while the unsynced pages are still in
+// the page cache. Everything that the log recovers must then be on disk.
 func TestWhatAFailedSyncForgotIsWrittenAgain(t *testing.T) {
 	fs := crashfs.New()
-	s := started(t, fs, func(o *wal.Options) { o.SegmentBytes = 1 << 20 }) // no other is prepared
+	s := started(t, fs, func(o *wal.Options) { o.SegmentBytes = 1 << 20 }) // no second segment is prepared
 	fs.Fail(crashfs.OpSync, "", 1, syscall.EIO)
 	require.False(t, s.do(put(1, 1, 100)))
 	require.ErrorIs(t, s.log.Close(), syscall.EIO)
 
 	l := recovered(t, fs, &s.history)
 	require.EqualValues(t, 1, l.Group(1).LastIndex(), "the pages can still be read")
-	s.acked = len(s.writes) // the replica would now answer for the entry
+	s.acked = len(s.writes) // the replica would now acknowledge the entry
 	require.NoError(t, recovered(t, fs.Crash(0, 1), &s.history).Close())
 }
 
@@ -83,8 +82,7 @@ func TestAFailedDirectorySyncIsFinal(t *testing.T) {
 	require.NoError(t, recovered(t, fs.Crash(0, 1), &s.history).Close())
 }
 
-// TestAFullVolumeHealsByItself fills the volume, goes on with what is needed to
-// make room, and makes room.
+// TestFullVolumeRecoversAfterCompaction fills the volume, then frees space by writing a snapshot.
 func TestAFullVolumeHealsByItself(t *testing.T) {
 	fs := crashfs.New()
 	const room = 14 * segmentBytes
@@ -104,7 +102,7 @@ func TestAFullVolumeHealsByItself(t *testing.T) {
 	require.EqualValues(t, 1, p)
 	require.Equal(t, s.log.Usage().Log, retained)
 
-	// The ballast makes room for a snapshot, and that for everything else.
+	// Deleting the ballast frees space for a snapshot, which in turn frees the segments.
 	ref, err := snapshotFile(fs, "compacted", make([]byte, 2*segmentBytes))
 	require.NoError(t, err)
 	ref.Term, ref.Index = 1, index
@@ -120,8 +118,8 @@ func TestAFullVolumeHealsByItself(t *testing.T) {
 	require.NoError(t, recovered(t, fs, &s.history).Close())
 }
 
-// TestALogWithoutRoomWaits: the volume is so full that not even the next segment
-// fits. The writer waits; nothing fails.
+// TestWriterWaitsForDiskSpace checks that the writer waits, rather than fails, if the next segment does not fit on the
+// volume.
 func TestALogWithoutRoomWaits(t *testing.T) {
 	fs := crashfs.New()
 	fs.SetSize(2*segmentBytes + 1000)

@@ -13,8 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 )
 
-// forged is a log made record by record, to be what no run of the program would
-// leave.
+// logBuilder builds a log record by record, including logs that the writer would never produce.
 type forged struct {
 	fs       *crashfs.FS
 	serial   uint32
@@ -24,7 +23,7 @@ type forged struct {
 	sums     []uint32
 }
 
-// step is one thing in a forged log.
+// step is one operation on a logBuilder.
 type step struct {
 	do func(f *forged)
 }
@@ -55,7 +54,7 @@ func (f *forged) put(r Record, payload []byte) {
 	f.sums[i] = c.sum
 }
 
-// roll begins a segment, whose checkpoint the steps that follow write.
+// roll starts a segment. The following steps write its checkpoint.
 func (f *forged) roll(checkpoints int) {
 	h := &segmentHeader{segment: uint64(len(f.headers) + 1), salt: 7, nodeID: "n", firstSerial: f.serial, checkpointEnd: recordsStart,
 		checkpointCount: uint32(checkpoints)}
@@ -78,7 +77,7 @@ func (f *forged) write(t testing.TB) {
 	}
 }
 
-// open forges a log of steps, opens it and describes what was found.
+// buildAndReplay builds a log from steps, opens it, and describes the recovered state.
 func forge(t testing.TB, steps ...step) string {
 	f := newForged()
 	f.roll(0)
@@ -99,7 +98,7 @@ func forge(t testing.TB, steps ...step) string {
 	return found
 }
 
-// describe tells all about the partitions, one per line.
+// describe summarizes the recovered partitions, one per line.
 func describe(t testing.TB, l *Log, rec *Recovery) string {
 	var lines []string
 	for p, r := range rec.Replicas {
@@ -131,7 +130,7 @@ func describe(t testing.TB, l *Log, rec *Recovery) string {
 	return strings.Join(lines, "\n")
 }
 
-// The steps. Partition is the first argument where there can be several.
+// Step constructors. The argument p is the partition.
 
 func create(p uint32, id uint64) step {
 	return step{func(f *forged) { f.put(Record{Type: TypeCreate, Last: true, Partition: p, Index: id}, nil) }}
@@ -141,7 +140,7 @@ func tombstone(p uint32, smallest uint64) step {
 	return step{func(f *forged) { f.put(Record{Type: TypeTombstone, Last: true, Partition: p, Index: smallest}, nil) }}
 }
 
-// entry is one entry, whose data is its index.
+// entry adds one entry, whose data is its index.
 func entry(p uint32, term, index uint64) step {
 	return step{func(f *forged) {
 		f.put(Record{Type: TypeEntry, Last: true, Partition: p, Term: term, Index: index}, fmt.Appendf(nil, ".%d", index))
@@ -168,7 +167,7 @@ func raw(r Record, payload string) step {
 	return step{func(f *forged) { r.Last = true; f.put(r, []byte(payload)) }}
 }
 
-// lose makes a step happen without leaving its record.
+// lose runs a step but omits its record, leaving a gap.
 func lose(s step) step {
 	return step{func(f *forged) {
 		i := len(f.bodies) - 1
@@ -178,7 +177,7 @@ func lose(s step) step {
 	}}
 }
 
-// roll begins a segment with these checkpoints.
+// roll starts a segment with the given checkpoints.
 func roll(checkpoints ...step) step {
 	return step{func(f *forged) {
 		f.roll(len(checkpoints))

@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 )
 
-// FuzzDecodeRecord: any bytes are either no record or the encoding of one.
+// FuzzDecodeRecord checks that any input is either rejected or is the exact encoding of the decoded record.
 func FuzzDecodeRecord(f *testing.F) {
 	r := Record{Type: TypeEntry, Partition: 3, Term: 4, Index: 5, Last: true, Serial: 6, Sequence: 7, Synced: 8}
 	b, _ := endRecord(append(beginRecord(nil), "payload"...), 0, 9, &r)
@@ -30,7 +30,7 @@ func FuzzDecodeRecord(f *testing.F) {
 	})
 }
 
-// FuzzPayloads: what is decoded encodes to what it was.
+// FuzzPayloads checks that decoded payloads round-trip.
 func FuzzPayloads(f *testing.F) {
 	ref := SnapshotRef{File: "f", Size: 1, CRC: 2, Meta: []byte("m")}
 	f.Add(uint8(TypeSnapshot), appendSnapshotRef(nil, &ref))
@@ -57,9 +57,9 @@ func FuzzPayloads(f *testing.F) {
 	})
 }
 
-// FuzzRecoverBytes opens a log of two segments with any bytes changed: it must end
-// with an error or a log that can be written and opened again. Four bytes are a
-// change: which file and what kind, where, and the new value.
+// FuzzRecoverBytes opens a two-segment log with arbitrary bytes changed. Open must either fail or return a log that can
+// be written and reopened. Every four input bytes encode one change: the file and kind of change, the offset, and the
+// new value.
 func FuzzRecoverBytes(f *testing.F) {
 	g := newForged()
 	g.roll(0)
@@ -89,8 +89,7 @@ func FuzzRecoverBytes(f *testing.F) {
 	})
 }
 
-// FuzzRecoverRecords opens a log of any records with right checksums: five bytes
-// make one.
+// FuzzRecoverRecords opens a log of arbitrary records with valid checksums. Every five input bytes encode one record.
 func FuzzRecoverRecords(f *testing.F) {
 	f.Add([]byte{4, 1, 0, 1, 0, 1, 1, 1, 1, 2, 1, 1, 1, 2, 2, 2, 1, 3, 1, 0})
 	f.Add([]byte{4, 1, 0, 1, 0, 3, 1, 1, 9, 1, 0, 0, 0, 0, 0, 7, 1, 1, 9, 0, 1, 1, 1, 200, 3, 5, 1, 0, 2, 0})
@@ -131,8 +130,7 @@ func FuzzRecoverRecords(f *testing.F) {
 	})
 }
 
-// openTwice opens a log, writes to everything that can be written, and opens it
-// again.
+// openTwice opens a log, appends to every intact replica, and opens it again.
 func openTwice(t *testing.T, fs *crashfs.FS) {
 	l, rec, err := Open(forgedOptions(fs))
 	if err != nil {
@@ -152,7 +150,7 @@ func openTwice(t *testing.T, fs *crashfs.FS) {
 	require.NoError(t, l.Close())
 }
 
-// FuzzSnapshotFile reads any bytes as a snapshot file.
+// FuzzSnapshotFile reads arbitrary bytes as a snapshot file.
 func FuzzSnapshotFile(f *testing.F) {
 	fs := crashfs.New()
 	w, err := CreateSnapshotFile(fs, "/", "s")

@@ -15,8 +15,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// goldenLife is the life of the golden logs: every type of record, over several
-// segments. Snapshots lack what only their writer knows, size and CRC.
+// goldenWrites returns the writes in the golden logs, which cover every record type and span several segments. The
+// caller fills in the size and CRC of the snapshots.
 func goldenLife() []*wal.Write {
 	entries := func(first, term uint64, n, bytesEach int) []wal.Entry {
 		es := make([]wal.Entry, n)
@@ -53,8 +53,7 @@ func goldenOptions(dir string) wal.Options {
 	}
 }
 
-// goldenLog returns a log with that life. It was closed in order, or it is as a crash
-// of the process leaves it.
+// goldenLog returns a packed log of goldenWrites, either closed cleanly or as a process crash would leave it.
 func goldenLog(t *testing.T, closed bool) []byte {
 	dir := t.TempDir()
 	l, _, err := wal.Open(goldenOptions(dir))

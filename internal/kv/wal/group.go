@@ -5,43 +5,41 @@ import (
 	"sync"
 )
 
-// Group is one partition's view of the log: its entries, and where its snapshot
-// is. It shows what was appended at once, whether or not it is durable yet. Its
-// methods may be called concurrently.
+// Group is one partition's view of the log: its entries and its snapshot. Appended writes are visible immediately,
+// whether or not they are durable yet. Its methods are safe for concurrent use.
 //
 //	snapshot index            (entries up to here pin no segment,
 //	       |                   but can be read while they exist)
 //	 first v                                                  last
 //	  |----.-------------------|==============================|
-//	     places in segment files        entries in memory
+//	    locations in segment files      entries in memory
 //	                           tailFirst
 type Group struct {
 	log       *Log
 	partition uint32
 
 	mu        sync.RWMutex
-	life      uint64 // raised whenever all entries go: what is still being written then is of no interest
+	life      uint64 // incremented when all entries are dropped, to invalidate in-flight writes
 	replica   uint64
 	tombstone uint64
 	snapshot  *SnapshotRef
 	durable   uint64 // index of the newest snapshot that is on stable storage
-	edits     uint64 // counts writes that dropped entries
-	pin       uint32 // segment that holds dropped entries, 0: none
-	pinnedBy  uint64 // the edit whose being durable lifts the pin
-	archived  uint64 // index up to which the archive has the entries
+	edits     uint64 // number of writes that dropped entries
+	pin       uint32 // segment that holds dropped entries, or 0
+	pinnedBy  uint64 // the truncation that releases the pin once it is durable
+	archived  uint64 // index of the last archived entry
 	first     uint64 // index of the first entry that can be read
 	terms     []termRun
-	filed     queue[location] // from first
+	filed     queue[location] // entries from first to tailFirst-1
 	tail      queue[tailEntry]
 	tailFirst uint64
 }
 
-// termRun says that entries from an index on are of a term. The first run begins
-// at first-1, the entry that the log continues from, whose term is 0 if a replay has
-// not seen it; runs ascend.
+// termRun is a run of consecutive entries with the same term. Runs are sorted by index. The first run starts at
+// first-1, the entry that precedes the log; its term is 0 if replay did not see that entry.
 type termRun struct{ from, term uint64 }
 
-// location is where an entry's record is.
+// location is the position and payload length of an entry's record.
 type location struct{ segment, offset, length uint32 } // segment 0: not written yet
 
 type tailEntry struct {
@@ -49,7 +47,7 @@ type tailEntry struct {
 	at location
 }
 
-// tailOverhead is what an entry in memory costs besides its data, in bytes.
+// tailOverhead is the memory in bytes that a cached entry uses in addition to its data.
 const tailOverhead = 64
 
 func newGroup(l *Log, partition uint32) *Group {
@@ -66,30 +64,29 @@ func (g *Group) FirstIndex() uint64 {
 	return g.first
 }
 
-// LastIndex returns the index of the newest entry, or of the snapshot if the log
-// is empty behind it.
+// LastIndex returns the index of the newest entry, or of the snapshot if no entry follows it.
 func (g *Group) LastIndex() uint64 {
 	g.mu.RLock()
 	defer g.mu.RUnlock()
 	return g.last()
 }
 
-// Replica returns the ID of the replica that lives here, or 0.
+// Replica returns the ID of the partition's current replica, or 0.
 func (g *Group) Replica() uint64 {
 	g.mu.RLock()
 	defer g.mu.RUnlock()
 	return g.replica
 }
 
-// Snapshot returns the newest snapshot, or nil. It must not be changed.
+// Snapshot returns the newest snapshot, or nil. The caller must not modify it.
 func (g *Group) Snapshot() *SnapshotRef {
 	g.mu.RLock()
 	defer g.mu.RUnlock()
 	return g.snapshot
 }
 
-// Term returns the term of an entry from FirstIndex to LastIndex, and of the one before
-// them if it is known; otherwise ErrCompacted or ErrUnavailable.
+// Term returns the term of an entry between FirstIndex and LastIndex, or of the preceding entry if its term is known.
+// Otherwise it returns ErrCompacted or ErrUnavailable.
 func (g *Group) Term(index uint64) (uint64, error) {
 	g.mu.RLock()
 	defer g.mu.RUnlock()
@@ -118,8 +115,7 @@ func (g *Group) term(index uint64) uint64 {
 	return g.terms[0].term
 }
 
-// restart drops all entries; the next one has the index first and follows one of
-// the given term.
+// reset drops all entries. The next entry will have the index first and follow an entry of previousTerm.
 func (g *Group) restart(first, previousTerm uint64) {
 	g.forget(g.tail.view())
 	g.life++
@@ -129,7 +125,7 @@ func (g *Group) restart(first, previousTerm uint64) {
 	g.terms = append(g.terms[:0], termRun{first - 1, previousTerm})
 }
 
-// forget takes entries out of the account of memory.
+// releaseTailBytes subtracts entries from the log's memory accounting.
 func (g *Group) forget(es []tailEntry) {
 	n := 0
 	for i := range es {
@@ -138,8 +134,8 @@ func (g *Group) forget(es []tailEntry) {
 	g.log.tailBytes.Add(int64(-n))
 }
 
-// drops must be called before a write drops entries. They must be found by a
-// replay until that write is durable, so their segment must not be deleted.
+// pinForTruncation must be called before a write drops entries. Replay needs those entries until the write is durable,
+// so their segment must not be deleted before then.
 func (g *Group) drops() {
 	g.edits++
 	segment, _, ok := g.needed()
@@ -151,8 +147,8 @@ func (g *Group) drops() {
 	}
 }
 
-// settled notes that all edits up to the given one are durable, and with them a
-// snapshot of the given life, if index is not 0.
+// markDurable records that all truncations up to the given one are durable. If index is not 0, so is the snapshot at
+// that index in the given generation.
 func (g *Group) settled(edits, life, index uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -164,8 +160,8 @@ func (g *Group) settled(edits, life, index uint64) {
 	}
 }
 
-// admit checks a write against the replica that lives here, and brings everything
-// but the entries forward. It returns false for a write that must be dropped.
+// admit validates a write against the current replica and applies everything except its entries. It returns false if
+// the write must be dropped.
 func (g *Group) admit(w *Write) bool {
 	if w.Tombstone == 0 && w.Create == nil && (w.Replica != g.replica || g.replica == 0) {
 		return false
@@ -193,14 +189,14 @@ func (g *Group) admit(w *Write) bool {
 	return true
 }
 
-// begin starts a replica's life; 0 for none.
+// startReplica resets the group for a new replica, or for none if the ID is 0.
 func (g *Group) begin(replica uint64) {
 	g.restart(1, 0)
 	g.replica, g.snapshot, g.durable = replica, nil, 0
 }
 
-// append adds entries that are not written yet. It panics if they would leave a
-// hole: that is a mistake of the caller which nothing could repair later.
+// append adds entries that are not yet written. It panics if they would leave a gap, which is a caller bug that could
+// not be repaired later.
 func (g *Group) append(es []Entry) {
 	if len(es) == 0 {
 		return
@@ -230,7 +226,7 @@ func (g *Group) pushTerm(index, term uint64) {
 	}
 }
 
-// cut drops the entries from index on.
+// truncateFrom drops the entry at index and all later ones.
 func (g *Group) cut(index uint64) {
 	if index > g.last() {
 		return
@@ -254,7 +250,7 @@ func (g *Group) cut(index uint64) {
 	g.tail.keep(keep)
 }
 
-// written notes where entries that were appended have been written to.
+// setLocations records where appended entries were written.
 func (g *Group) written(life uint64, es []Entry, at []location) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -262,14 +258,14 @@ func (g *Group) written(life uint64, es []Entry, at []location) {
 		return
 	}
 	for i := range es {
-		// An entry that was overwritten since has another term.
+		// An entry that has been overwritten in the meantime has a different term.
 		if j := es[i].Index - g.tailFirst; j < uint64(g.tail.len()) && g.tail.at(int(j)).Term == es[i].Term {
 			g.tail.at(int(j)).at = at[i]
 		}
 	}
 }
 
-// file adds an entry that the replay found.
+// appendReplayed adds an entry found during replay.
 func (g *Group) file(index, term uint64, at location) {
 	g.cut(index)
 	g.pushTerm(index, term)
@@ -277,8 +273,7 @@ func (g *Group) file(index, term uint64, at location) {
 	g.tailFirst++
 }
 
-// evict forgets the content of the older half of the entries in memory, as far as
-// they are written.
+// evict drops the older half of the cached entries from memory, stopping at the first one that is not yet written.
 func (g *Group) evict() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -293,8 +288,8 @@ func (g *Group) evict() {
 	g.tailFirst += uint64(n)
 }
 
-// Rest forgets the content of all entries that are written. After a load hardly anybody asks for them, and
-// who does gets them from the file.
+// EvictCache drops all written entries from memory. They are rarely needed once a burst of writes is over, and can
+// still be read from disk.
 func (l *Log) Rest() {
 	for before := int64(-1); l.tailBytes.Load() != before; {
 		before = l.tailBytes.Load()
@@ -304,9 +299,8 @@ func (l *Log) Rest() {
 	}
 }
 
-// needs returns the oldest segment that a replay needs for this partition's
-// entries, and where in it the oldest of them is. Entries that are not written yet
-// need none.
+// oldestNeeded returns the position of the oldest entry of this partition that replay would need. Entries that are not
+// yet written need no segment.
 func (g *Group) needs() (segment, offset uint32, ok bool) {
 	g.mu.RLock()
 	defer g.mu.RUnlock()
@@ -329,9 +323,8 @@ func (g *Group) needed() (segment, offset uint32, ok bool) {
 	return at.segment, at.offset, at.segment != 0
 }
 
-// dropThrough forgets the entries up to that of a snapshot, which is not above the last one.
-// The snapshot knows its term: the entry that is there may have been overwritten by one that
-// is lost.
+// dropThrough drops the entries up to a snapshot's index, which must not exceed the last index. It takes the term from
+// the snapshot, because the stored entry may have been overwritten by one that was lost.
 func (g *Group) dropThrough(index, term uint64) {
 	if index+1 < g.first {
 		return
@@ -339,8 +332,7 @@ func (g *Group) dropThrough(index, term uint64) {
 	g.dropFirst(int(min(index+1, g.tailFirst)-g.first), int(max(index+1, g.tailFirst)-g.tailFirst), term)
 }
 
-// release forgets the entries in segments up to the given one, which is about to
-// be deleted.
+// release drops the entries in segments up to the given one, which is about to be deleted.
 func (g *Group) release(segment uint32) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -364,8 +356,8 @@ func (g *Group) release(segment uint32) {
 	g.dropFirst(n, inTail, g.term(g.first+uint64(n+inTail)-1))
 }
 
-// dropFirst forgets the first entries, filed and then in memory, of which the last
-// one has the given term.
+// dropFirst drops the oldest entries: onDisk of those on disk only, then inTail of the cached ones. term is the term of
+// the last entry dropped.
 func (g *Group) dropFirst(filed, inTail int, term uint64) {
 	first := g.first + uint64(filed+inTail)
 	for len(g.terms) > 1 && g.terms[1].from < first {

@@ -15,8 +15,8 @@ func newTestGroup() *Group {
 	return g
 }
 
-// TestTheSegmentOfDroppedEntriesIsNeededUntilTheDropIsDurable: until then, a replay
-// has to find them.
+// TestSegmentPinnedUntilTruncationIsDurable checks that the segment of dropped entries is kept for as long as replay
+// would need them.
 func TestTheSegmentOfDroppedEntriesIsNeededUntilTheDropIsDurable(t *testing.T) {
 	for name, drop := range map[string]Write{
 		"overwritten":       {Entries: []Entry{{Term: 2, Index: 1}}},
@@ -28,7 +28,7 @@ func TestTheSegmentOfDroppedEntriesIsNeededUntilTheDropIsDurable(t *testing.T) {
 			g := newTestGroup()
 			es := []Entry{{Term: 1, Index: 1}, {Term: 1, Index: 2}}
 			g.append(es)
-			want := uint32(7) // where it will be written at the earliest
+			want := uint32(7) // the earliest segment they can be written to
 			if written {
 				g.written(g.life, es, []location{{5, 100, 0}, {6, 100, 0}})
 				want = 5
@@ -40,7 +40,7 @@ func TestTheSegmentOfDroppedEntriesIsNeededUntilTheDropIsDurable(t *testing.T) {
 			require.True(t, ok, "%s %v", name, written)
 			require.Equal(t, want, segment, "%s %v", name, written)
 			edit := g.edits
-			g.drops() // another one, before this one is durable
+			g.drops() // a second truncation before the first is durable
 			g.settled(edit, 0, 0)
 			segment, _, ok = g.needs()
 			require.True(t, ok, "%s %v", name, written)
@@ -52,8 +52,8 @@ func TestTheSegmentOfDroppedEntriesIsNeededUntilTheDropIsDurable(t *testing.T) {
 	}
 }
 
-// TestAnEntryIsNotSoughtWhereAnOverwrittenOneIs: the place of an entry that was
-// overwritten before it was written is of no interest.
+// TestLocationOfOverwrittenEntryIsIgnored overwrites an entry before it is written. The new entry must not inherit the
+// old entry's location.
 func TestAnEntryIsNotSoughtWhereAnOverwrittenOneIs(t *testing.T) {
 	g := newTestGroup()
 	old, young := []Entry{{Term: 1, Index: 1}, {Term: 1, Index: 2}}, []Entry{{Term: 2, Index: 2}}

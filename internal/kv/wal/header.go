@@ -8,38 +8,41 @@ import (
 	"strings"
 )
 
-// A segment is a file named by its number in 16 hexadecimal digits and ".wal":
+// A segment is a file whose name is its number, as 16 hexadecimal digits, followed by ".wal":
 //
 //	0        4096     8192     12288                 end        SegmentBytes
 //	+--------+--------+--------+------------+--------+----------+
-//	| header | note   | note   | checkpoint | records| zeros    |
+//	| header | marker | marker | checkpoint | records| zeros    |
 //	+--------+--------+--------+------------+--------+----------+
 //
-// The header is written once. The notes are copies of it that also say how far the
-// segment was synced; they are written in turn, so that one of them is whole at
-// any time. All three are one block:
+// The header is written once. The two sync markers are copies of it that also record how far the segment has been
+// synced. They are written alternately, so that one of them is always intact. All three have the same layout:
 //
 //	  0  magic "RINGKVWL"
 //	  8  version u32 (1)             12  generation u32 (0 in the header)
 //	 16  segment u64                 24  salt u64
 //	 32  previousEnd u64             40  previousChain u32   44  firstSerial u32
-//	 48  checkpointEnd u64           56  checkpointCount u32 60  noted serial u32
-//	 64  noted offset u64
+//	 48  checkpointEnd u64           56  checkpointCount u32 60  syncedSerial u32
+//	 64  syncedOffset u64
 //	 72  status u8                   73  length of node ID u8    74  node ID
 //	...  zeros
 //	508  crc32c u32 of bytes 0 to 507
 //
-// status is 1 in the note of a log that was closed in order: nothing follows the noted
-// offset. It is 2 in a note that was written after the next segment was there for good:
-// if that is missing, it was lost. It is 3 as long as the log's owner has not made sure
-// that what was cut from its end is nobody's loss. It is 4 in any other that is
-// written, and an endMark stands behind its last record; builds that know no such mark
-// say 0. previousEnd is where the records of the segment before end, and previousChain
-// the CRC of their CRCs: a segment exists under its name only when the one before was
-// synced to its end. A checkpoint of all small state follows (state.go), written and
-// synced together with the header before the file got its name; then records.
+// status is one of:
 //
-// Magic, version and the CRC stay where they are in all versions to come.
+//   - 0: open, written by a version that does not write an endMark.
+//   - 1: closed cleanly. Nothing follows syncedOffset.
+//   - 2: continued. The next segment was durable when the marker was written, so
+//     if that segment is missing, it was lost.
+//   - 3: unverified. A torn tail was truncated, and the log's owner has not yet
+//     confirmed that no replica lost data.
+//   - 4: open. An endMark follows the last record.
+//
+// previousEnd is the offset at which the records of the previous segment end, and previousChain is the CRC of their
+// CRCs. A segment gets its final name only after the previous one is fully synced. The checkpoint holds all state
+// except the entries (state.go). It is written and synced with the header before the file is renamed.
+//
+// The magic, version and CRC keep their offsets in all future versions.
 const (
 	headerBytes  = 512
 	noteOffset1  = 4096
@@ -55,7 +58,7 @@ var magic = [8]byte{'R', 'I', 'N', 'G', 'K', 'V', 'W', 'L'}
 type segmentHeader struct {
 	segment         uint64
 	salt            uint64
-	previousEnd     int64 // 0: there is none
+	previousEnd     int64 // 0 if there is no previous segment
 	previousChain   uint32
 	firstSerial     uint32
 	checkpointEnd   int64
@@ -63,7 +66,7 @@ type segmentHeader struct {
 	nodeID          string
 
 	generation  uint32
-	notedSerial uint32 // of the record at notedOffset, when it is written
+	notedSerial uint32 // serial of the record at syncedOffset, written or not
 	notedOffset int64
 	status      segmentStatus
 }
@@ -78,9 +81,9 @@ const (
 	statusOpen
 )
 
-// endMark stands behind the last write and goes with it; the next write covers it. So if
-// there is neither a record nor the mark, something was written there, and is gone. No
-// record begins like this: it would be too long.
+// endMark is appended to every batch and overwritten by the next one. If replay finds neither a record nor the mark,
+// data was written at that offset and then lost. The mark cannot be mistaken for a record, because it would decode to
+// an invalid length.
 const endMark = "LOG ENDS"
 
 func (h *segmentHeader) encode() []byte {
@@ -105,7 +108,7 @@ func (h *segmentHeader) encode() []byte {
 	return p
 }
 
-// errVersion is a block of a format that this code does not read.
+// errVersion reports a header with an unsupported format version.
 type errVersion uint32
 
 func (v errVersion) Error() string {
@@ -148,7 +151,7 @@ func decodeHeader(p []byte) (*segmentHeader, error) {
 	return h, nil
 }
 
-// seed is where the CRCs of a segment's records start.
+// seed returns the initial CRC value for the records of a segment.
 func seed(salt, segment uint64) uint32 {
 	var p [16]byte
 	binary.LittleEndian.PutUint64(p[:], salt)
@@ -156,10 +159,10 @@ func seed(salt, segment uint64) uint32 {
 	return crc32.Checksum(p[:], castagnoli)
 }
 
-// chain is a CRC of CRCs.
+// crcChain is a running CRC over a sequence of CRCs.
 type chain struct {
 	sum  uint32
-	last [4]byte // here, because it would be allocated every time otherwise
+	last [4]byte // scratch space; a local would escape to the heap
 }
 
 func (c *chain) add(crc uint32) {
@@ -171,7 +174,7 @@ const segmentSuffix = ".wal"
 
 func segmentName(n uint64) string { return fmt.Sprintf("%016x%s", n, segmentSuffix) }
 
-// parseSegmentName returns 0 for a name that is no segment's.
+// parseSegmentName returns a segment's number, or 0 if name is not a segment name.
 func parseSegmentName(name string) uint64 {
 	digits, ok := strings.CutSuffix(name, segmentSuffix)
 	if !ok || len(digits) != 16 {

@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// judge decides, after everything was replayed, who can go on. It returns whether
-// somebody is refused who was not before, which a checkpoint must keep.
+// quarantineDamaged runs after replay and quarantines the replicas that may have lost data. It reports whether anything
+// was newly quarantined, which a checkpoint must then persist.
 func (r *replay) judge(end Place) bool {
 	changed := false
 	for _, p := range r.state.partitions() {
@@ -24,7 +24,7 @@ func (r *replay) judge(end Place) bool {
 		g.tombstone = s.tombstone
 		if s.refused != nil {
 			s.refused.Replica = s.replica
-			g.begin(0) // nothing can be read or appended, only removed
+			g.begin(0) // the replica can only be removed, not read or appended to
 		} else if s.snapshot != nil {
 			g.durable = s.snapshot.Index
 		}
@@ -41,7 +41,7 @@ func (r *replay) metaMissing() bool {
 	return v.suspect != nil || r.mayMiss(v)
 }
 
-// verdict returns why a replica is refused, or nil.
+// quarantineReason returns why a replica must be quarantined, or nil.
 func (r *replay) verdict(p uint32, s *replicaState, end Place) *Refusal {
 	v, g := r.view(p), r.log.Group(p)
 	var index, term uint64
@@ -49,8 +49,8 @@ func (r *replay) verdict(p uint32, s *replicaState, end Place) *Refusal {
 		index, term = s.snapshot.Index, s.snapshot.Term
 	}
 	if v.suspect != nil && v.known && v.knownLast <= index {
-		// All entries that the missing records could have been about are
-		// behind the snapshot, and everything else was said again.
+		// The snapshot covers every entry that the missing records could have affected, and a checkpoint has restated
+		// all other state.
 		v.suspect = nil
 		g.dropThrough(index, term)
 	}
@@ -79,8 +79,8 @@ func (r *replay) verdict(p uint32, s *replicaState, end Place) *Refusal {
 	return nil
 }
 
-// checkSnapshots reads the snapshot files of all replicas that are not refused.
-// It returns whether one is refused now.
+// checkSnapshots verifies the snapshot files of all replicas that are not quarantined. It reports whether it
+// quarantined any.
 func (r *replay) checkSnapshots() bool {
 	type check struct {
 		partition uint32

@@ -12,34 +12,33 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 )
 
-// keeper does what must not make the writer wait: it prepares the next segment,
-// deletes what nothing needs, and watches the free space (space.go).
+// fileManager does the file operations that must not block the writer: it preallocates the next segment, deletes
+// obsolete files and monitors free space (space.go).
 type keeper struct {
 	*Log
 
 	kick     chan struct{}
 	prepared chan *preparedFile // at most one
-	// wanted is how far the next file should be filled by now; 0 means that none is
-	// needed yet. filled is how far it is.
+	// fillTarget is how many bytes of the next file should be zeroed by now, or 0 if no file is needed yet. filled is
+	// how many are.
 	wanted, filled atomic.Int64
 	quitting       chan struct{}
 	done           chan struct{}
 
 	mu      sync.Mutex
 	garbage []string   // snapshot files to delete
-	sealed  []*segment // with a last note that is not synced
+	sealed  []*segment // segments whose final sync marker is not yet synced
 
 	full    atomic.Bool
 	trim    atomic.Bool // see Log.Trim
 	lent    atomic.Bool // see Log.LendReserve
-	ballast bool        // the ballast is in place
+	ballast bool        // the ballast file exists
 	usage   atomic.Pointer[vfs.Usage]
-	stuck   bool // deleting failed; what else could be deleted stays
-	files   int  // prepared so far; the next one must not have the name of one that has no other yet
+	stuck   bool // a deletion failed, so no more segments are deleted
+	files   int  // number of files prepared; keeps their temporary names unique
 	filling *preparedFile
-	// spare is a file that nothing needs, with anything in it; "" if there is none. The next
-	// segment is made of it: a sync waits for whatever is deleted beside it, some 25 ms for
-	// 64 MiB.
+	// spare is the path of an obsolete file with arbitrary content, or "". It is recycled as the next segment, because
+	// deleting a file stalls concurrent syncs, by about 25 ms for 64 MiB.
 	spare string
 }
 
@@ -49,15 +48,15 @@ type preparedFile struct {
 	name  string
 	file  vfs.File
 	bytes int64
-	err   error // instead of a file
+	err   error // set if the file could not be prepared
 }
 
 const (
-	// zeroPiece is how much of the next file is written and synced at a time, because the
-	// writer's own syncs wait for it; maxZeroPiece if the writer is faster than that.
+	// zeroChunk is how much of the next file is zeroed and synced at a time. It is small because the writer's syncs
+	// wait for it, and grows up to maxZeroChunk if the writer is faster.
 	zeroPiece     = 128 << 10
 	maxZeroPiece  = 1 << 20
-	spaceInterval = 5 * time.Second // how often the free space is looked at when nothing happens
+	spaceInterval = 5 * time.Second // how often free space is checked while the log is idle
 	fullRetry     = 200 * time.Millisecond
 )
 
@@ -77,7 +76,7 @@ func newKeeper(l *Log) *keeper {
 	}
 }
 
-// wakeUp makes the keeper look at everything again.
+// wakeUp schedules another pass of the file manager.
 func (k *keeper) wakeUp() {
 	select {
 	case k.kick <- struct{}{}:
@@ -85,8 +84,7 @@ func (k *keeper) wakeUp() {
 	}
 }
 
-// collect takes snapshot files that nothing refers to any more, and looks for
-// segments that nothing needs.
+// scheduleCleanup queues obsolete snapshot files for deletion and triggers a check for obsolete segments.
 func (k *keeper) collect(files []string) {
 	k.mu.Lock()
 	k.garbage = append(k.garbage, files...)
@@ -94,9 +92,9 @@ func (k *keeper) collect(files []string) {
 	k.wakeUp()
 }
 
-// want has the next file prepared, at the pace at which the current one fills up to end:
-// from an eighth of it, so that a log that is hardly used has no other, to seven eighths.
-// To write more at a time would make the disk slow for the writer. Only the writer calls it.
+// paceFill paces the zeroing of the next file by end, the write offset in the current segment. Zeroing starts when the
+// segment is one eighth full, so that a mostly idle log needs no second file, and finishes at seven eighths. Zeroing
+// faster would slow the writer's I/O. Only the writer calls it.
 func (k *keeper) want(end int64) {
 	eighth := k.opts.SegmentBytes / 8
 	if end < eighth {
@@ -108,13 +106,13 @@ func (k *keeper) want(end int64) {
 	}
 }
 
-// behind tells whether a piece of the next file is due.
+// fillDue reports whether another chunk of the next file should be zeroed.
 func (k *keeper) behind() bool {
 	wanted, filled := k.wanted.Load(), k.filled.Load()
 	return wanted > 0 && filled < k.opts.SegmentBytes && (wanted >= filled+zeroPiece || wanted == k.opts.SegmentBytes)
 }
 
-// seal syncs the last note of a segment that is not written any more.
+// seal schedules a sync of the final sync marker of a completed segment.
 func (k *keeper) seal(s *segment) {
 	k.mu.Lock()
 	k.sealed = append(k.sealed, s)
@@ -128,14 +126,14 @@ func (k *keeper) syncSealed() {
 	k.sealed = nil
 	k.mu.Unlock()
 	for _, s := range sealed {
-		if err := s.file.SyncData(); err != nil { // what matters was synced before
+		if err := s.file.SyncData(); err != nil { // not fatal: the records are already synced
 			k.opts.Logger.Error("failed to sync the segment's continuation marker", "segment", s.number, "error", err)
 		}
 	}
 }
 
-// next returns the prepared file, and waits for it if need be. When the volume is
-// full that lasts until it is not, or until quit is closed.
+// next returns the prepared file, waiting for it if necessary. On a full volume it waits until space is freed or quit
+// is closed.
 func (k *keeper) next(quit <-chan struct{}) (*preparedFile, error) {
 	k.want(k.opts.SegmentBytes)
 	if k.opts.Manual != nil {
@@ -158,14 +156,14 @@ func (k *keeper) next(quit <-chan struct{}) (*preparedFile, error) {
 	}
 }
 
-// taken lets the keeper begin another file when the writer wants one.
+// handOver returns a prepared file and resets the fill progress for the next one.
 func (k *keeper) taken(p *preparedFile) (*preparedFile, error) {
 	k.wanted.Store(0)
 	k.filled.Store(0)
 	return p, p.err
 }
 
-// run works until stop.
+// run is the file manager's main loop. It returns when stop is called.
 func (k *keeper) run() {
 	defer close(k.done)
 	ticker := time.NewTicker(spaceInterval)
@@ -182,14 +180,14 @@ func (k *keeper) run() {
 		case <-ticker.C:
 		case <-retry:
 		case <-k.quitting:
-			k.syncSealed() // so that a log that was closed in order is promised to its end
+			k.syncSealed() // so that every marker of a cleanly closed log is durable
 			return
 		}
 	}
 }
 
-// round looks at everything once, and fills a piece of the next file. It returns false if
-// there was no room for a file that is wanted.
+// runOnce does one pass over all tasks and zeroes one chunk of the next file. It returns false if that file is needed
+// but there is no space for it.
 func (k *keeper) round() bool {
 	k.syncSealed()
 	k.removeGarbage()
@@ -198,8 +196,8 @@ func (k *keeper) round() bool {
 	return !k.behind() || k.prepare()
 }
 
-// stop ends the keeper, and is called when the writer is gone. The file that was to be the
-// next segment stays for the next start.
+// stop shuts down the file manager. The writer must have exited. The file prepared for the next segment is left for the
+// next Open.
 func (k *keeper) stop() {
 	close(k.quitting)
 	<-k.done
@@ -209,20 +207,20 @@ func (k *keeper) stop() {
 	default:
 	}
 	if p != nil && p.file != nil {
-		_ = p.file.Close() // it holds nothing
+		_ = p.file.Close() // it holds no data
 	}
 }
 
-// discard deletes a file that nobody will use.
+// discard closes and deletes an unused prepared file.
 func (k *keeper) discard(p *preparedFile) {
 	if p != nil && p.file != nil {
-		_ = p.file.Close() // it holds nothing
+		_ = p.file.Close() // it holds no data
 		_ = k.opts.FS.Remove(p.name)
 	}
 }
 
-// prepare fills the next piece of the next segment's file, and hands it over when it is
-// complete. It returns false if there is no room now.
+// prepare zeroes the next chunk of the next segment's file and publishes the file when it is complete. It returns false
+// if the volume is out of space.
 func (k *keeper) prepare() bool {
 	if k.filling == nil {
 		k.files++
@@ -241,16 +239,15 @@ func (k *keeper) prepare() bool {
 			k.outOfSpace()
 			return false
 		}
-		k.filled.Store(p.bytes) // no more of them
+		k.filled.Store(p.bytes) // prepare no further files
 		p = &preparedFile{err: fmt.Errorf("prepare a segment: %w", err)}
 	}
 	k.prepared <- p
 	return true
 }
 
-// zero makes up to size bytes from an offset on durable zeros. A file whose blocks are only
-// reserved would make every first write to a block change metadata, which costs a sync
-// several times as much.
+// zero writes and syncs up to size zero bytes at offset from. If the blocks were only preallocated, the first write to
+// each would change file system metadata, which makes a sync several times slower.
 func (p *preparedFile) zero(from, size int64) error {
 	if _, err := p.file.WriteAt(zeros[:min(size, p.bytes-from)], from); err != nil {
 		return err
@@ -258,7 +255,7 @@ func (p *preparedFile) zero(from, size int64) error {
 	return p.file.SyncData()
 }
 
-// fill makes the next piece of the next segment's file zeros.
+// fill zeroes the next chunk of the next segment's file.
 func (k *keeper) fill(p *preparedFile) (err error) {
 	if p.file == nil {
 		if p.file, err = k.makeFile(p.name, p.bytes); err != nil {
@@ -274,22 +271,21 @@ func (k *keeper) fill(p *preparedFile) (err error) {
 	return nil
 }
 
-// makeFile makes a file of that many bytes, of the spare one if that can be had and is as
-// long.
+// recycleOrCreate returns a file of the given size. It recycles the spare file if there is one of that size.
 func (k *keeper) makeFile(name string, bytes int64) (vfs.File, error) {
 	spare := k.spare
 	if k.spare = ""; spare != "" && k.opts.FS.Rename(spare, name) == nil {
-		// The file gets its next name only when this one is durable: a power loss that takes
-		// back the first of two renames and not the second leaves one file with two names.
+		// This rename must be durable before the file is renamed again. A power loss that undid the first rename but
+		// not the second would leave one file with two names.
 		if err := k.opts.FS.SyncDir(k.opts.Dir); err != nil {
-			k.spare = name // still
+			k.spare = name // still the spare, under its new name
 			return nil, fmt.Errorf("rename the next segment file: %w", err)
 		}
 		if f, err := k.opts.FS.OpenReadWrite(name); err == nil {
 			if has, err := f.Size(); err == nil && has == bytes {
 				return f, nil
 			}
-			_ = f.Close() // it holds nothing
+			_ = f.Close() // it holds no data
 		}
 	}
 	f, err := k.opts.FS.Create(name)
@@ -299,8 +295,8 @@ func (k *keeper) makeFile(name string, bytes int64) (vfs.File, error) {
 	return f, f.Preallocate(bytes)
 }
 
-// retire makes a segment that nothing needs the spare file, or deletes it. It is no segment
-// any more for certain when retire returns.
+// recycleOrDelete turns an obsolete segment into the spare file, or deletes it. On success the segment's name is
+// durably removed.
 func (k *keeper) retire(s *segment, unread bool) error {
 	name := path.Join(k.opts.Dir, segmentName(s.number))
 	if !unread || k.spare != "" || k.full.Load() || k.lent.Load() {
@@ -314,14 +310,13 @@ func (k *keeper) retire(s *segment, unread bool) error {
 	return nil
 }
 
-// adopt takes over the ballast and a spare file from what an earlier run has left, and
-// returns the rest.
+// adoptLeftovers reuses the ballast and one spare file from the files left by a previous run, and returns the rest.
 func (k *keeper) adopt(leftovers []string) (rest []string) {
 	for _, name := range leftovers {
 		switch {
 		case name == ballastName && k.opts.ReserveBytes > 0:
-			k.placeBallast() // or deletes it
-		case k.spare == "" && name != preparedName(0): // the start may have made a segment of that one
+			k.placeBallast() // deletes the file on failure
+		case k.spare == "" && name != preparedName(0): // Open may have turned that file into a segment
 			k.spare = path.Join(k.opts.Dir, name)
 		default:
 			rest = append(rest, name)
@@ -330,7 +325,7 @@ func (k *keeper) adopt(leftovers []string) (rest []string) {
 	return rest
 }
 
-// dropSpare deletes the spare file, and tells whether there was one.
+// dropSpare deletes the spare file and reports whether there was one.
 func (k *keeper) dropSpare() bool {
 	if k.spare == "" {
 		return false
@@ -342,8 +337,8 @@ func (k *keeper) dropSpare() bool {
 	return true
 }
 
-// removeGarbage deletes snapshot files. Their names need not be gone for good:
-// Open deletes what nothing refers to.
+// removeObsoleteSnapshots deletes the queued snapshot files. The deletions need not be durable, because Open deletes
+// unreferenced files.
 func (k *keeper) removeGarbage() {
 	k.mu.Lock()
 	files := k.garbage
@@ -356,9 +351,8 @@ func (k *keeper) removeGarbage() {
 	}
 }
 
-// removeSegments deletes segments from the oldest on, as far as no replica needs
-// an entry in them. Each is gone for good before the next one goes, so that what a
-// crash leaves has no hole.
+// removeSegments deletes segments, oldest first, until it reaches one that a replica needs. Each deletion is durable
+// before the next starts, so that a crash cannot leave a gap.
 func (k *keeper) removeSegments() {
 	list := k.segments.snapshot()
 	oldest := uint64(list[len(list)-1].number)

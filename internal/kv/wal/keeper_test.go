@@ -10,8 +10,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 )
 
-// TestTheNextSegmentIsFilledAtThePaceOfTheLog: whoever waits for a sync waits for what is
-// written beside it as well.
+// TestSegmentPreallocationIsPaced checks that the next segment is zeroed gradually, because a sync also waits for
+// concurrent writes to other files.
 func TestTheNextSegmentIsFilledAtThePaceOfTheLog(t *testing.T) {
 	const size = 64 * zeroPiece
 	k := newKeeper(&Log{opts: Options{FS: crashfs.New(), Dir: "/", SegmentBytes: size}})
@@ -35,7 +35,8 @@ func TestTheNextSegmentIsFilledAtThePaceOfTheLog(t *testing.T) {
 	require.EqualValues(t, size, filled(size), "the writer waits for it")
 }
 
-// TestASpareFileThatGotNoNameIsStillSpare: else it would take up room until the next start.
+// TestSpareFileIsDeletedAfterFailedRename checks that the file is still tracked as the spare if its rename cannot be
+// synced. Otherwise it would use space until the next restart.
 func TestASpareFileThatGotNoNameIsStillSpare(t *testing.T) {
 	fs := crashfs.New()
 	k := newKeeper(&Log{opts: Options{FS: fs, Dir: "/", SegmentBytes: zeroPiece, Logger: slog.New(slog.DiscardHandler)}})

@@ -8,34 +8,35 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 )
 
-// Log is an open log. Its methods may be called concurrently; writes of one
-// partition must be appended in order.
+// Log is an open write-ahead log. Its methods are safe for concurrent use, but the writes of one partition must be
+// appended in order.
 type Log struct {
 	opts      Options
 	lock      io.Closer
-	salt      uint64 // in every record's CRC
+	salt      uint64 // mixed into every record's CRC
 	segments  segments
-	newest    atomic.Uint32 // number of the segment that is written
-	tailBytes atomic.Int64  // memory that the groups' tails hold
+	newest    atomic.Uint32 // number of the active segment
+	tailBytes atomic.Int64  // memory used by the cached entries of all groups
 
 	groupsMu sync.RWMutex
 	groups   map[uint32]*Group
 
 	queueMu sync.Mutex
 	queue   []queued // appended and not yet taken by the writer
-	closed  bool     // no more is taken
+	closed  bool     // Append is a no-op
 
-	// appended and written count the payload records that were given to Append, and that the writer has put in a segment.
+	// appended and written count the bytes of the records passed to Append and of those the writer has added to a
+	// segment.
 	appended, written atomic.Int64
 
-	wake    chan struct{} // something is in the queue
+	wake    chan struct{} // signals that the queue is not empty
 	quit    chan struct{} // closed by Close
-	stopped chan struct{} // closed when the writer is gone
+	stopped chan struct{} // closed when the writer has exited
 	failed  atomic.Pointer[error]
 
 	syncMode atomic.Int64 // a Sync
-	doubtful atomic.Bool  // see Replica.Doubtful
-	// archiving: see KeepForArchive.
+	doubtful atomic.Bool  // see Replica.TailUnverified
+	// archiving is set by KeepForArchive.
 	archiving atomic.Bool
 
 	closing  sync.Once
@@ -43,31 +44,31 @@ type Log struct {
 
 	keeper *keeper
 	stats  stats
-	writer *writer // of a manual log; otherwise only the writer's goroutine knows it
+	writer *writer // set only for a manual log; otherwise private to the writer goroutine
 }
 
-// queued is a Write on its way to the writer.
+// queuedWrite is a Write waiting for the writer.
 type queued struct {
 	*Write
-	group *Group // nil for a write of the node alone
+	group *Group // nil if the write has only node state
 	life  uint64
-	edits uint64 // the group's, if this write dropped entries; otherwise 0
+	edits uint64 // the group's count if this write dropped entries, otherwise 0
 }
 
-// SetSync changes when the log syncs, from the next batch on.
+// SetSync changes the sync policy, starting with the next batch.
 func (l *Log) SetSync(s Sync) { l.syncMode.Store(int64(s)) }
 
-// mode returns when the log syncs.
+// mode returns the sync policy.
 func (l *Log) mode() Sync { return Sync(l.syncMode.Load()) }
 
-// EndDoubt says that no replica can have lost anything by what was cut from the log's
-// end (Replica.Doubtful). The log forgets the doubt with its next note.
+// MarkTailVerified declares that no replica lost data when the log's tail was truncated (see Replica.TailUnverified).
+// The next sync marker makes this persistent.
 func (l *Log) EndDoubt() { l.doubtful.Store(false) }
 
-// Doubtful tells whether EndDoubt is still to be called.
+// TailUnverified reports whether a torn tail was truncated and MarkTailVerified has not been called since.
 func (l *Log) Doubtful() bool { return l.doubtful.Load() }
 
-// Group returns a partition's view of the log. It is the same one every time.
+// Group returns a partition's view of the log. Every call returns the same Group for the same partition.
 func (l *Log) Group(partition uint32) *Group {
 	l.groupsMu.RLock()
 	g := l.groups[partition]
@@ -84,7 +85,7 @@ func (l *Log) Group(partition uint32) *Group {
 	return g
 }
 
-// allGroups returns the groups that exist, in no order.
+// allGroups returns all groups in unspecified order.
 func (l *Log) allGroups() []*Group {
 	l.groupsMu.RLock()
 	defer l.groupsMu.RUnlock()
@@ -95,12 +96,11 @@ func (l *Log) allGroups() []*Group {
 	return gs
 }
 
-// Append queues writes to be made durable and returns at once. All of one call
-// are written together, unless they need more than one segment. After a failure
-// or Close it does nothing, and no Done runs.
+// Append queues writes and returns without waiting for them to become durable. The writes of one call are written
+// together, unless they span more than one segment. After a failure or Close, Append does nothing and no Done callback
+// runs.
 //
-// It panics if entries would leave a hole in a partition's log, or if a payload is
-// larger than MaxRecordBytes.
+// It panics if entries would leave a gap in a partition's log, or if a payload is larger than MaxRecordBytes.
 func (l *Log) Append(ws ...*Write) {
 	l.queueMu.Lock()
 	if l.closed {
@@ -125,7 +125,7 @@ func (l *Log) Append(ws ...*Write) {
 	}
 }
 
-// admit shows a write to its group's readers.
+// admit makes a write visible to its group's readers. It returns false if the write must be dropped.
 func (l *Log) admit(w *Write) (queued, bool) {
 	if !w.concernsPartition() {
 		return queued{Write: w}, true
@@ -147,7 +147,7 @@ func (l *Log) admit(w *Write) (queued, bool) {
 	return q, true
 }
 
-// take empties the queue, and gives it spare to fill next.
+// takeQueue returns the queued writes and reuses spare as the new, empty queue.
 func (l *Log) take(spare []queued) []queued {
 	l.queueMu.Lock()
 	defer l.queueMu.Unlock()
@@ -156,16 +156,16 @@ func (l *Log) take(spare []queued) []queued {
 	return q
 }
 
-// refuseAppends makes all later calls of Append do nothing.
+// rejectAppends turns all later calls to Append into no-ops.
 func (l *Log) refuseAppends() {
 	l.queueMu.Lock()
 	defer l.queueMu.Unlock()
 	l.closed = true
 }
 
-// Close writes what was appended before, runs its Dones, notes how far the log is
-// synced, and releases the directory. It returns the error that ended the log, if
-// one did. It must not be called by a Done. Calling it again returns the same.
+// Close flushes the queued writes, runs their Done callbacks, writes a final sync marker and unlocks the directory. If
+// the log has failed, Close returns that error. It must not be called from a Done callback. Repeated calls return the
+// same result.
 func (l *Log) Close() error {
 	l.closing.Do(func() {
 		l.refuseAppends()

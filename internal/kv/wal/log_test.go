@@ -154,7 +154,7 @@ func TestEntries(t *testing.T) {
 	g := s.log.Group(1)
 	require.EqualValues(t, 1, g.FirstIndex())
 	require.EqualValues(t, 0, g.LastIndex())
-	for i := uint64(1); i <= 100; i++ { // the first ones are in files only
+	for i := uint64(1); i <= 100; i++ { // the first entries are evicted from the cache
 		require.True(t, s.do(put(1, i, 100), put(2, i, 1)))
 	}
 	check := func(lo, hi, maxBytes uint64, n int) {
@@ -176,10 +176,10 @@ func TestEntries(t *testing.T) {
 	check(5, 5, 1<<20, 0)
 	es, err := g.Entries(50, 101, 1<<20)
 	require.NoError(t, err)
-	es = append(es[:1], wal.Entry{}) // the slice is the caller's
+	es = append(es[:1], wal.Entry{}) // the caller owns the slice
 	require.Len(t, es, 2)
 	check(50, 101, 1<<20, 51)
-	s.log.Rest() // now all of them are
+	s.log.Rest() // now all entries are on disk only
 	check(1, 101, 1<<20, 100)
 	require.True(t, s.do(put(1, 101, 100)))
 	check(100, 102, 1<<20, 2)
@@ -201,8 +201,8 @@ func TestEntries(t *testing.T) {
 	require.NoError(t, s.log.Close())
 }
 
-// TestOldSegmentsGo: what is compacted is deleted, also when one partition holds
-// everything back until it is compacted as well.
+// TestCompactedSegmentsAreDeleted checks that one partition can pin all segments, and that they are deleted once it is
+// compacted too.
 func TestOldSegmentsGo(t *testing.T) {
 	fs := crashfs.New()
 	s := started(t, fs, nil)
@@ -237,8 +237,7 @@ func TestOldSegmentsGo(t *testing.T) {
 	require.NoError(t, s.log.Close())
 }
 
-// TestRetainedSegmentsServeFollowers: compacted entries can be read while their
-// segments are retained.
+// TestRetainedSegmentsServeFollowers checks that compacted entries are readable while their segments are retained.
 func TestRetainedSegmentsServeFollowers(t *testing.T) {
 	s := started(t, crashfs.New(), func(o *wal.Options) { o.RetainBytes = 1 << 20 })
 	for i := uint64(1); i <= 100; i++ {
@@ -290,7 +289,7 @@ func TestAppendDoesNotAllocatePerWrite(t *testing.T) {
 	require.NoError(t, s.log.Close())
 }
 
-// TestOnTheRealFileSystem goes through a life with the operating system's files.
+// TestOnRealFileSystem appends, compacts and reopens a log on the operating system's file system.
 func TestOnTheRealFileSystem(t *testing.T) {
 	o := wal.Options{FS: vfs.OS{}, Dir: t.TempDir() + "/a/b", NodeID: "n", SegmentBytes: 256 << 10, RetainBytes: -1, ReserveBytes: 1 << 20, TailBytes: 1000}
 	l, rec, err := wal.Open(o)

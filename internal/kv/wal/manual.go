@@ -5,15 +5,14 @@ import (
 	"time"
 )
 
-// A manual log (Options.Manual) has no goroutines. Whoever opened it calls work,
-// which does the same things in the same order as writer.run and keeper.run.
+// A manual log (Options.Manual) has no goroutines. Its owner calls work, which performs the same steps in the same
+// order as writer.run and fileManager.run.
 
-// errNoRoom: the volume is full. A writer with a goroutine waits instead.
+// errNoSpace means that the volume is full. Only a manual log returns it; the writer goroutine waits instead.
 var errNoRoom = errors.New("wal: no space for the next segment")
 
-// work writes what was appended, or, if that is nothing, does what is due on an
-// idle log. It returns how long the log can be left alone unless something is
-// appended; 0 means for ever.
+// work writes the queued writes or, if there are none, does any idle work that is due. It returns the delay until it
+// must be called again if nothing is appended; 0 means never.
 func (l *Log) work() time.Duration {
 	if l.failed.Load() != nil {
 		return 0
@@ -43,7 +42,7 @@ func (l *Log) work() time.Duration {
 	return spaceInterval
 }
 
-// workToTheEnd is what a writer with a goroutine does when the log is closed.
+// drainManual does what the writer goroutine does when the log is closed.
 func (l *Log) workToTheEnd() {
 	if l.failed.Load() != nil {
 		return
@@ -60,7 +59,7 @@ func (l *Log) workToTheEnd() {
 	l.keeper.syncSealed()
 }
 
-// nextNow is next for a log without goroutines.
+// nextManual is the non-blocking version of next, for a manual log.
 func (k *keeper) nextNow() (*preparedFile, error) {
 	for room := k.round(); room && k.behind(); {
 		room = k.round()
@@ -73,7 +72,7 @@ func (k *keeper) nextNow() (*preparedFile, error) {
 	}
 }
 
-// putBack undoes take for writes that are not in the log yet.
+// requeue returns unwritten writes to the front of the queue.
 func (l *Log) putBack(q []queued) {
 	l.queueMu.Lock()
 	defer l.queueMu.Unlock()

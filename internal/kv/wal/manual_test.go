@@ -9,12 +9,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 )
 
-// manual is a log without goroutines, with a clock that stands still.
+// manualLog is a log without goroutines, with a fake clock.
 type manual struct {
 	*Log
 	fs    *crashfs.FS
 	now   time.Time
-	calls int // of Options.Manual
+	calls int // number of calls to Options.Manual
 	fatal error
 }
 
@@ -35,10 +35,10 @@ func (m *manual) put(index uint64, data string) *bool {
 	return done
 }
 
-// fill goes on for some segments. None needs what is in the ones before.
+// fill writes the given number of segments. Each makes the previous ones obsolete.
 func (m *manual) fill(t *testing.T, segments uint32) {
 	for until := m.newest.Load() + segments; m.newest.Load() < until; {
-		done := m.put(1, string(make([]byte, 2000))) // in place of the one before
+		done := m.put(1, string(make([]byte, 2000))) // overwrites the previous entry
 		m.work()
 		require.True(t, *done)
 	}
@@ -101,7 +101,8 @@ func TestAManualLogEndsAtAFailedSync(t *testing.T) {
 	require.ErrorIs(t, m.Close(), crashfs.ErrStopped)
 }
 
-// TestSegmentsAreMadeOfThoseThatNothingNeeds: syncs wait for what is deleted beside them.
+// TestObsoleteSegmentsAreRecycled checks that no files are created or deleted in the steady state, because deletions
+// stall concurrent syncs.
 func TestSegmentsAreMadeOfThoseThatNothingNeeds(t *testing.T) {
 	m, _ := openManual(t, crashfs.New())
 	m.Append(&Write{Partition: 1, Replica: 1, Create: []byte("{}")})
@@ -127,7 +128,7 @@ func TestASegmentThatIsReadIsLeftAlone(t *testing.T) {
 	m.Append(&Write{Partition: 1, Replica: 1, Create: []byte("{}")})
 	m.work()
 	held := m.segments.acquire(uint64(m.newest.Load()))
-	before, after := make([]byte, 56), make([]byte, 56) // the record that is there already
+	before, after := make([]byte, 56), make([]byte, 56) // the size of the existing record
 	_, err := held.file.ReadAt(before, recordsStart)
 	require.NoError(t, err)
 	m.fill(t, 5)
@@ -139,7 +140,7 @@ func TestASegmentThatIsReadIsLeftAlone(t *testing.T) {
 	require.NoError(t, m.Close())
 }
 
-// TestASpareFileThatIsGoneIsNotMissed: somebody may clean up.
+// TestMissingSpareFileIsTolerated deletes the spare file, as an operator cleaning up might.
 func TestASpareFileThatIsGoneIsNotMissed(t *testing.T) {
 	m, _ := openManual(t, crashfs.New())
 	m.Append(&Write{Partition: 1, Replica: 1, Create: []byte("{}")})
@@ -150,7 +151,8 @@ func TestASpareFileThatIsGoneIsNotMissed(t *testing.T) {
 	require.NoError(t, m.Close())
 }
 
-// TestAPowerLossLeavesNoFileWithTwoNames: one of them would be overwritten, as the next segment.
+// TestPowerLossLeavesNoFileWithTwoNames checks the renames of a recycled file. A segment with a second name would be
+// overwritten as the next segment.
 func TestAPowerLossLeavesNoFileWithTwoNames(t *testing.T) {
 	start := func() *manual {
 		m, _ := openManual(t, crashfs.New())

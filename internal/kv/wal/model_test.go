@@ -15,7 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// model is what a log must contain, kept in the simplest way.
+// model is a simple reference implementation of a log's content.
 type model struct {
 	replicas   map[uint32]*modelReplica
 	tombstones map[uint32]uint64
@@ -62,7 +62,7 @@ func (m *model) apply(w *wal.Write) {
 		if w.Snapshot.Received || w.Snapshot.Index > r.last {
 			clear(r.entries)
 			r.last = w.Snapshot.Index
-			r.entries[r.last] = wal.Entry{Term: w.Snapshot.Term, Index: r.last} // what the next one follows
+			r.entries[r.last] = wal.Entry{Term: w.Snapshot.Term, Index: r.last} // precedes the next entry
 		}
 	}
 	for _, e := range w.Entries {
@@ -74,8 +74,7 @@ func (m *model) apply(w *wal.Write) {
 	}
 }
 
-// difference says in which way a recovered log is not the model, or "". What is
-// refused is left out.
+// difference describes how a recovered log differs from the model, or returns "". It ignores quarantined state.
 func (m *model) difference(l *wal.Log, rec *wal.Recovery) string {
 	if rec.MetaStale == nil && string(rec.Meta) != m.meta {
 		return fmt.Sprintf("meta is %q, not %q", rec.Meta, m.meta)
@@ -83,10 +82,10 @@ func (m *model) difference(l *wal.Log, rec *wal.Recovery) string {
 	for p := uint32(0); p < partitions; p++ {
 		got, want := rec.Tombstones[p], m.tombstones[p]
 		if rec.Damage != nil && rec.Replicas[p] != nil && got == rec.Replicas[p].Replica {
-			continue // a lost tombstone is concluded from the replica that came after
+			continue // a lost tombstone is inferred from the replica created after it
 		}
 		if rec.Unaccounted > 0 && rec.Replicas[p] == nil && got < want {
-			continue // the last that happened to a partition without a replica is lost
+			continue // the last record of a partition without a replica was lost
 		}
 		if _, refused := rec.Refused[p]; !refused && got != want {
 			return fmt.Sprintf("partition %d: tombstone is %d, not %d", p, got, want)
@@ -103,7 +102,7 @@ func (m *model) difference(l *wal.Log, rec *wal.Recovery) string {
 		}
 		got := rec.Replicas[p]
 		if got == nil && rec.Unaccounted > 0 {
-			continue // even its creation is lost
+			continue // even its creation record was lost
 		}
 		if got == nil {
 			return fmt.Sprintf("there is no replica of partition %d", p)
@@ -134,14 +133,14 @@ func (r *modelReplica) difference(g *wal.Group, got *wal.Replica) string {
 	}
 	first := g.FirstIndex()
 	es, err := g.Entries(first, got.Last+1, 1<<40)
-	for errors.Is(err, wal.ErrCompacted) { // a segment went in between
+	for errors.Is(err, wal.ErrCompacted) { // a segment was deleted concurrently
 		first = g.FirstIndex()
 		es, err = g.Entries(first, got.Last+1, 1<<40)
 	}
 	if err != nil {
 		return err.Error()
 	}
-	// A leader compares the entry before the first one with what a follower has.
+	// A leader needs the term of the entry before the first one to match a follower's log.
 	want := r.entries[first-1].Term
 	if term, err := g.Term(first - 1); err == nil && term != want ||
 		err != nil && (first-1 == r.snapshotIndex() || !errors.Is(err, wal.ErrCompacted)) {
@@ -162,15 +161,14 @@ func (r *modelReplica) difference(g *wal.Group, got *wal.Replica) string {
 	return ""
 }
 
-// history is what was appended to a log, and how much of it was acknowledged as
-// durable.
+// history records the writes appended to a log and how many were acknowledged as durable.
 type history struct {
 	writes []*wal.Write
-	acked  int // all before it are
+	acked  int // length of the acknowledged prefix
 }
 
-// prefix returns how many writes of the history a log contains; the test fails if
-// that is none, or fewer than were acknowledged.
+// requirePrefix returns the length of the prefix of the history that the log contains. It fails the test unless the log
+// matches a prefix that includes all acknowledged writes.
 func (h *history) prefix(t testing.TB, l *wal.Log, rec *wal.Recovery) int {
 	t.Helper()
 	m := newModel()
@@ -190,7 +188,7 @@ func (h *history) prefix(t testing.TB, l *wal.Log, rec *wal.Recovery) int {
 	return 0
 }
 
-// requireWhole fails if anything was found that no crash can cause.
+// requireIntact fails the test if recovery found damage that a crash alone cannot cause.
 func requireWhole(t testing.TB, rec *wal.Recovery) {
 	t.Helper()
 	require.Empty(t, rec.Refused)

@@ -11,12 +11,10 @@ import (
 	"strings"
 )
 
-// Open opens the log in a directory, and makes it if it is missing. It replays
-// everything, repairs a torn tail, and reports in Recovery what is there and what
-// is not trusted. It returns an error if another process holds the directory, if
-// the log belongs to another node or has a format version that this program does
-// not read, if a write or sync fails, or if not even one segment's header can be
-// read.
+// Open opens the log in a directory, creating it if necessary. It replays all segments, truncates a torn tail, and
+// reports the recovered and the quarantined replicas in Recovery. It returns an error if another process has locked the
+// directory, if the log belongs to another node or has an unsupported format version, if a write or sync fails, or if
+// no segment has a readable header.
 func Open(o Options) (*Log, *Recovery, error) {
 	if err := o.complete(); err != nil {
 		return nil, nil, err
@@ -99,8 +97,8 @@ func (l *Log) open() (*Recovery, error) {
 	return rec, nil
 }
 
-// hasRoom tells whether what the last run has left can stay: there is room for all that the
-// start writes.
+// hasSpaceToOpen reports whether there is enough free space for everything Open writes, so that files left by the
+// previous run can be kept.
 func (l *Log) hasRoom() bool {
 	u, err := l.opts.FS.Usage(l.opts.Dir)
 	return err == nil && u.Free >= 2*uint64(l.opts.SegmentBytes)
@@ -115,8 +113,8 @@ func (l *Log) removeLeftovers(names []string) error {
 	return nil
 }
 
-// listSegments returns the numbers of the segments in order, and the names of files that
-// an earlier run has left and no segment needs.
+// listSegments returns the segment numbers in ascending order, and the names of the temporary and ballast files left by
+// a previous run.
 func (l *Log) listSegments() (numbers []uint64, leftovers []string, err error) {
 	names, err := l.opts.FS.List(l.opts.Dir)
 	if err != nil {
@@ -133,7 +131,7 @@ func (l *Log) listSegments() (numbers []uint64, leftovers []string, err error) {
 	return numbers, leftovers, nil
 }
 
-// create makes the first segment.
+// create writes the first segment of a new log.
 func (l *Log) create(w *writer) (*Recovery, error) {
 	if l.opts.NodeID == "" {
 		return nil, fmt.Errorf("no write-ahead log found in %s, and creating one requires a node ID", l.opts.Dir)
@@ -157,7 +155,7 @@ func (l *Log) create(w *writer) (*Recovery, error) {
 	}, nil
 }
 
-// prepareNow makes the file of a segment before there is a keeper.
+// prepareNow prepares a segment file synchronously, before the file manager is running.
 func (l *Log) prepareNow() (*preparedFile, error) {
 	p := &preparedFile{name: path.Join(l.opts.Dir, preparedName(0)), bytes: l.opts.SegmentBytes}
 	var err error
@@ -174,7 +172,7 @@ func (l *Log) prepareNow() (*preparedFile, error) {
 	return p, nil
 }
 
-// removeUnknownSnapshots deletes the snapshot files that nothing refers to.
+// removeUnknownSnapshots deletes unreferenced snapshot files.
 func (l *Log) removeUnknownSnapshots(s *state) error {
 	known := map[string]bool{}
 	for _, r := range s.replicas {

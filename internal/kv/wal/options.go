@@ -10,67 +10,63 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 )
 
-// Sync says when the log calls fdatasync. The zero value is Always.
+// Sync is the policy for when the log calls fdatasync. The zero value is Always.
 type Sync time.Duration
 
-// Always syncs every batch before its Dones run.
+// Always syncs every batch before its Done callbacks run.
 const Always Sync = 0
 
-// Interval syncs at most once in d, which is at least a millisecond. Done then
-// runs when a write has reached the operating system: a crash of the process loses
-// nothing, a crash of the machine loses up to the last d of acknowledged writes.
-// Terms, votes, replicas that come and go, pledges and Meta are synced at once all the
-// same.
+// Interval returns a policy that syncs at most once every d, which is raised to at least a millisecond. Done then runs
+// as soon as a write has reached the operating system: a process crash loses nothing, and a machine crash loses up to
+// the last d of acknowledged writes. Terms, votes, replica creations and removals, ForceSync writes and Meta are still
+// synced immediately.
 func Interval(d time.Duration) Sync { return Sync(max(d, time.Millisecond)) }
 
 // Options configure Open.
 type Options struct {
 	// FS is the file system; nil means the operating system's.
 	FS vfs.FS
-	// Dir holds the log. It is made if missing, and locked while the log is open.
+	// Dir holds the log. It is created if missing, and locked while the log is open.
 	Dir string
 	// SnapshotDir holds the snapshot files and nothing else: unknown files in it
 	// are removed by Open. "" means Dir/snapshots.
 	SnapshotDir string
-	// NodeID is the owner's, at most 128 bytes. A log of another node is refused.
-	// "" accepts the ID in the log and fails if there is no log yet.
+	// NodeID identifies the log's owner, in at most 128 bytes. Open rejects another node's log. If it is empty, Open
+	// accepts the ID in the log and fails if there is no log yet.
 	NodeID string
 
-	// SegmentBytes is the size of a segment file; 0 means 64 MiB. At least 32 KiB,
-	// at most 1 GiB. A Write that is larger makes a larger segment.
+	// SegmentBytes is the size of a segment file, between 32 KiB and 1 GiB; 0 means 64 MiB. A larger Write extends its
+	// segment.
 	SegmentBytes int64
-	// RetainBytes of old segments stay although nothing needs them, so that a
-	// follower that is a little behind can have entries instead of a snapshot;
-	// 0 means SegmentBytes, negative means none.
+	// RetainBytes is how many bytes of obsolete segments are retained, so that a slightly lagging follower can catch up
+	// from entries instead of a snapshot; 0 means SegmentBytes, negative means none.
 	RetainBytes int64
-	// TailBytes of recent entries are kept in memory; 0 means 8 MiB. Older ones are
-	// read from the files.
+	// TailBytes is the size of the cache of recent entries; 0 means 8 MiB. Older entries are read from disk.
 	TailBytes int64
-	// ReserveBytes is the size of the ballast: room that is given back when the
-	// volume is full, so that the log can still be compacted. 0 means none.
+	// ReserveBytes is the size of the ballast file, which is deleted when the volume is full so that the log can still
+	// be compacted. 0 means none.
 	ReserveBytes int64
 
-	// KeepForArchive is what Log.KeepForArchive says from the start on.
+	// KeepForArchive is the initial setting of Log.KeepForArchive.
 	KeepForArchive bool
 
-	// Sync says when to fsync.
+	// Sync is the initial sync policy.
 	Sync Sync
-	// PromiseDelay is how long the log is idle before it notes, outside of the
-	// log's tail, how far it is synced; 0 means 100 ms.
+	// SyncMarkerDelay is how long the log must be idle before it writes a sync marker, which records the synced offset
+	// outside the log's tail; 0 means 100 ms.
 	PromiseDelay time.Duration
 
-	// Clock tells the time; nil means time.Now.
+	// Clock returns the current time; nil means time.Now.
 	Clock func() time.Time
-	// Manual, if not nil, makes the log start no goroutine: Manual is called when
-	// there is something to do, and takes the function that does it, which
-	// returns after how long it should be called again; 0 means not before
-	// Manual is. It is for simulations, where one goroutine runs many logs.
+	// Manual, if not nil, stops the log from starting goroutines. The log calls Manual whenever it has work, passing
+	// the function that does it. That function returns the delay after which it should be called again; 0 means not
+	// until the next call to Manual. This is for simulations, where one goroutine drives many logs.
 	Manual func(work func() time.Duration)
 
-	// Logger gets what an operator should know; nil means slog.Default().
+	// Logger receives messages for the operator; nil means slog.Default().
 	Logger *slog.Logger
-	// Fatal is called once, from the writer's goroutine, when the log cannot go
-	// on. It should end the process. nil means panic.
+	// Fatal is called once, from the writer goroutine, after an unrecoverable error. It should exit the process. nil
+	// means panic.
 	Fatal func(error)
 }
 

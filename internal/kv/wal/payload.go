@@ -5,13 +5,12 @@ import (
 	"fmt"
 )
 
-// What the fields of a record and its payload hold, by type. Fields that are not
-// named are 0.
+// The fields and payload of each record type are as follows. Fields that are not listed are 0.
 //
 //	entry       term, index, kind: the entry's     payload: the entry's data
-//	create      index: replica ID                  payload: the caller's
+//	create      index: replica ID                  payload: opaque
 //	tombstone   index: smallest allowed replica ID
-//	meta        partition: NodePartition           payload: the caller's
+//	meta        partition: NodePartition           payload: opaque
 //	hardstate   term                               payload: vote u64, commit u64
 //	snapshot    term, index                        payload:
 //
@@ -29,11 +28,11 @@ import (
 //	      | snapshot: present u8, term u64, index u64, length u32,    |
 //	      |           payload of a snapshot record                    |
 //	      +-----------------------------------------------------------+
-//	      | refused: present u8, segment u64, offset u64, reason      |
+//	      | quarantine: present u8, segment u64, offset u64, reason   |
 //	      +-----------------------------------------------------------+
 //
-// The checkpoint of NodePartition has the payload of meta, and kind 1 if a newer
-// one was lost; term and index are then the segment and offset of the damage.
+// The checkpoint of NodePartition has the same payload as a meta record. Its kind is 1 if a newer meta record was lost;
+// term and index are then the segment and offset of the damage.
 
 func appendHardState(b []byte, h HardState) []byte {
 	b = binary.LittleEndian.AppendUint64(b, h.Vote)
@@ -124,7 +123,7 @@ func decodeCheckpoint(r *Record) (*replicaState, error) {
 	return s, d.finish(r)
 }
 
-// maxIndex keeps arithmetic with indexes from wrapping around.
+// maxIndex bounds indexes so that arithmetic on them cannot overflow.
 const maxIndex = 1 << 62
 
 func present(yes bool) byte {
@@ -134,11 +133,10 @@ func present(yes bool) byte {
 	return 0
 }
 
-// clone never returns nil, so that an empty payload differs from none.
+// clone copies b. It never returns nil, so that an empty payload differs from an absent one.
 func clone(b []byte) []byte { return append(make([]byte, 0, len(b)), b...) }
 
-// decoder takes fields off the front of b; what is not there reads as zero and is
-// remembered.
+// decoder consumes fields from the front of b. Reading past the end yields zeros and sets short.
 type decoder struct {
 	b     []byte
 	short bool
@@ -166,7 +164,7 @@ func (d *decoder) u16() uint16 { return binary.LittleEndian.Uint16(d.fixed(2)) }
 func (d *decoder) u32() uint32 { return binary.LittleEndian.Uint32(d.fixed(4)) }
 func (d *decoder) u64() uint64 { return binary.LittleEndian.Uint64(d.fixed(8)) }
 
-// finish returns an error if r's payload was not exactly what was read.
+// finish returns an error unless r's payload was consumed exactly.
 func (d *decoder) finish(r *Record) error {
 	if d.short || len(d.b) > 0 {
 		return fmt.Errorf("%w at %s: %s record of partition %d has a payload of %d bytes that makes no sense",

@@ -1,10 +1,9 @@
 package wal
 
-// queue is a slice that can be shortened at both ends without moving its items
-// every time.
+// queue is a slice that can be shortened at both ends without copying its items every time.
 type queue[T any] struct {
 	items []T
-	head  int // items before it are gone
+	head  int // index of the first live item
 }
 
 func (q *queue[T]) len() int    { return len(q.items) - q.head }

@@ -6,15 +6,12 @@ import (
 	"io"
 )
 
-// entryOverhead is what an entry counts for besides its data when Entries limits
-// an answer, in bytes.
+// entryOverhead is the number of bytes that each entry counts toward the limit of Entries, in addition to its data.
 const entryOverhead = 16
 
-// Entries returns the entries with indexes from lo to hi-1, or fewer of them from
-// lo on so that they do not exceed maxBytes, but at least one. The slice is the
-// caller's, the data is not. It returns ErrCompacted if lo is below FirstIndex,
-// ErrUnavailable if hi is above LastIndex+1, and an error that wraps ErrCorrupt if
-// the disk does not give back what was written.
+// Entries returns the entries in [lo, hi), limited to a prefix that fits in maxBytes but has at least one entry. The
+// caller owns the slice but must not modify the entries' data. Entries returns ErrCompacted if lo is below FirstIndex,
+// ErrUnavailable if hi is above LastIndex+1, and an error wrapping ErrCorrupt if the data on disk is corrupt.
 func (g *Group) Entries(lo, hi, maxBytes uint64) ([]Entry, error) {
 	if lo >= hi {
 		return nil, nil
@@ -77,7 +74,7 @@ type fileEntry struct {
 	index, term uint64
 }
 
-// hold keeps the segments of es from being closed, by number.
+// acquireSegments keeps the segments that hold es open, and returns them by number.
 func (g *Group) hold(es []fileEntry) (map[uint32]*segment, error) {
 	if len(es) == 0 {
 		return nil, nil
@@ -101,8 +98,8 @@ func (g *Group) hold(es []fileEntry) (map[uint32]*segment, error) {
 }
 
 const (
-	readAhead = 1 << 20  // most bytes of a file to read at once
-	readGap   = 16 << 10 // most bytes between two entries to read for nothing
+	readAhead = 1 << 20  // maximum size of a single read
+	readGap   = 16 << 10 // largest gap between two entries that one read spans
 )
 
 // readFiles fills out with the entries es.

@@ -6,8 +6,7 @@ import (
 	"hash/crc32"
 )
 
-// A record starts at an offset that is a multiple of 8 and looks like this, all
-// numbers little-endian:
+// A record starts at an offset that is a multiple of 8. All numbers are little-endian:
 //
 //	 0       4       8   9   10  11  12              16
 //	+-------+-------+---+---+---+---+---------------+
@@ -25,30 +24,27 @@ import (
 //	|     multiple of 8                             |
 //	+-----------------------------------------------+
 //
-// crc32c (Castagnoli) covers the bytes from length to the end of the payload. It
-// starts from the segment's seed, which is made of the log's random salt and the
-// segment's number: a record is valid in one segment of one log only, so neither
-// recycled bytes nor bytes that a client chose can pass for a record.
+// crc32c (Castagnoli) covers the bytes from length to the end of the payload. It starts from the segment's seed, which
+// is derived from the log's random salt and the segment number. A record is therefore valid in only one segment of one
+// log, and neither recycled bytes nor bytes chosen by a client can be mistaken for a record.
 //
-// flg: bit 0 is set on the last record of a Write. The records of a Write follow
-// each other, and count only if the last one is there.
+// Bit 0 of flg is set on the last record of a Write. The records of a Write are contiguous, and take effect only if the
+// last one is present.
 //
-// syncedOffset promises that all bytes of this segment before it were synced when
-// this record was written. What is unreadable before it did not fail to be written:
-// it was lost.
+// syncedOffset guarantees that all earlier bytes of this segment were synced when this record was written. Unreadable
+// data before that offset is corruption, not a torn write.
 //
-// serial numbers all records of the log, sequence those of the partition (a
-// checkpoint carries the sequence of the partition's last record, and uses none up).
-// Both wrap around. A hole in the serials says how many records are missing, holes
-// in the sequences whose they were.
+// serial numbers all records of the log, and sequence numbers the records of the partition. (A checkpoint repeats the
+// sequence of the partition's last record.) Both wrap around. A gap in the serials shows how many records are missing,
+// and gaps in the sequences show which partitions they belonged to.
 const recordHeader = 48
 
 const flagLast = 1
 
-// RecordType says what a record is.
+// RecordType is the type of a record.
 type RecordType uint8
 
-// The record types. What the fields and the payload mean is in payload.go.
+// The record types. payload.go documents their fields and payloads.
 const (
 	TypeEntry RecordType = 1 + iota
 	TypeHardState
@@ -69,16 +65,16 @@ func (t RecordType) String() string {
 	return fmt.Sprintf("type %d", uint8(t))
 }
 
-// NodePartition stands in the partition field of records of the node itself.
+// NodePartition is the partition number of records that hold the node's own state.
 const NodePartition = ^uint32(0)
 
-// Record is one record as it is on the disk.
+// Record is a record as it is stored on disk.
 type Record struct {
 	Place // where its header starts
 
 	Type      RecordType
-	Kind      uint8 // of an entry
-	Last      bool  // of its Write
+	Kind      uint8 // entry kind
+	Last      bool  // last record of its Write
 	Partition uint32
 	Term      uint64
 	Index     uint64
@@ -88,19 +84,18 @@ type Record struct {
 	Payload   []byte
 }
 
-// recordBytes returns how many bytes a record with so many bytes of payload takes.
+// recordBytes returns the padded size of a record with the given payload length.
 func recordBytes(payload int) int64 { return recordHeader + (int64(payload)+7)&^7 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// beginRecord makes room for a header at the end of buf; the payload is appended
-// after it.
+// beginRecord reserves space for a header at the end of buf. The caller appends the payload.
 func beginRecord(buf []byte) []byte {
 	return append(buf, make([]byte, recordHeader)...)
 }
 
-// endRecord fills in the header at buf[start:], for which everything behind it is
-// the payload, pads, and returns the buffer and the record's CRC.
+// endRecord fills in the header at buf[start:], taking the rest of buf as the payload, and pads the record. It returns
+// the buffer and the record's CRC.
 func endRecord(buf []byte, start int, seed uint32, r *Record) ([]byte, uint32) {
 	h := buf[start:]
 	binary.LittleEndian.PutUint32(h[4:], uint32(len(h)-recordHeader))
@@ -124,9 +119,9 @@ func endRecord(buf []byte, start int, seed uint32, r *Record) ([]byte, uint32) {
 	return buf, crc
 }
 
-// decodeRecord reads the record at the start of p into r, whose Place is left
-// alone and whose Payload points into p. It returns the record's size with its
-// padding, which need not be in p, and its CRC; or false if there is no valid record.
+// decodeRecord decodes the record at the start of p into r. It leaves r.Position unchanged, and r.Payload aliases p. It
+// returns the record's padded size, which may exceed len(p), and its CRC, or false if p does not start with a valid
+// record.
 func decodeRecord(p []byte, seed uint32, r *Record) (size int64, crc uint32, ok bool) {
 	if len(p) < recordHeader {
 		return 0, 0, false

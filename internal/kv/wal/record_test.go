@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestARecordIsValidInItsOwnPlaceOnly: neither a recycled segment's old bytes nor
-// records that a client put into a value may pass for records.
+// TestRecordIsValidOnlyInItsOwnSegment checks that neither stale bytes in a recycled segment nor a record that a client
+// embedded in a value can be mistaken for a record.
 func TestARecordIsValidInItsOwnPlaceOnly(t *testing.T) {
 	r := Record{Type: TypeEntry, Partition: 3, Term: 4, Index: 5, Last: true}
 	b, _ := endRecord(append(beginRecord(nil), "payload"...), 0, seed(7, 1), &r)

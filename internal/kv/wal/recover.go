@@ -8,8 +8,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 )
 
-// recovering is the recovery of a log from its segment files. It first reads
-// everything (run), and then changes what must be changed (repair).
+// recoverer recovers a log from its segment files. It reads everything first (run) and only then modifies files
+// (repair).
 type recovering struct {
 	*Log
 	*replay
@@ -17,20 +17,20 @@ type recovering struct {
 
 	newest   *segmentScan
 	end      int64 // where the newest segment's records end
-	promised int64 // up to where they were synced, for certain
-	mustRoll bool  // the newest segment must not be written any more
+	promised int64 // offset up to which they are known to be synced
+	mustRoll bool  // the newest segment must not be appended to
 	cut      *Cut
 	clean    bool
 	doubtful bool
 }
 
-// recoveredFile is a segment file with what can be read of its header.
+// recoveredFile is a segment file and its header.
 type recoveredFile struct {
 	*segment
-	header *segmentHeader // nil if no copy can be read
+	header *segmentHeader // nil if no copy is readable
 }
 
-// recover brings the writer to where the log ends.
+// recover replays the log and positions the writer at its end.
 func (l *Log) recover(w *writer, numbers []uint64) (*Recovery, error) {
 	r := &recovering{Log: l, replay: newReplay(l, w.state)}
 	if err := r.openFiles(numbers, l.opts.FS.OpenReadWrite); err != nil {
@@ -45,9 +45,8 @@ func (l *Log) recover(w *writer, numbers []uint64) (*Recovery, error) {
 	return r.result(), nil
 }
 
-// Verify reads a log, with all snapshot files, as Open would, but changes nothing.
-// Of the options it uses FS, Dir, SnapshotDir and NodeID. It fails where Open would
-// fail, also if the log is in use.
+// Verify reads a log and all its snapshot files as Open would, but modifies nothing. It uses only the options FS, Dir,
+// SnapshotDir and NodeID. It fails whenever Open would, including when the log is in use.
 func Verify(o Options) (*Recovery, error) {
 	if err := o.complete(); err != nil {
 		return nil, err
@@ -117,7 +116,7 @@ func (r *recovering) openFiles(numbers []uint64, open func(string) (vfs.File, er
 		ErrCorrupt, r.opts.Dir, numbers[0], numbers[len(numbers)-1])
 }
 
-// run replays all segments and judges the replicas.
+// run replays all segments and quarantines damaged replicas.
 func (r *recovering) run() error {
 	oldest := true
 	return r.scanAll(func(s *segmentScan) bool {
@@ -139,8 +138,8 @@ func (r *recovering) run() error {
 	})
 }
 
-// scanAll reads one segment after the other until visit returns false. What was
-// read of the last one stays valid.
+// scanAll reads the segments in order until visit returns false. Only the data of the last segment visited remains
+// valid afterwards.
 func (r *recovering) scanAll(visit func(*segmentScan) bool) error {
 	var buf []byte
 	for i, f := range r.files {
@@ -159,7 +158,7 @@ func (r *recovering) scanAll(visit func(*segmentScan) bool) error {
 	return nil
 }
 
-// finish takes note of how the newest segment ends.
+// finish examines the end of the newest segment.
 func (r *recovering) finish(s *segmentScan, end int64) {
 	r.newest = s
 	r.end = r.cutIncomplete(end)
@@ -187,7 +186,7 @@ func (r *recovering) damagedIn(segment uint64) bool {
 	return false
 }
 
-// repair makes the end of the log fit to go on from, and hands it to the writer.
+// repair prepares the end of the log for appending and hands it to the writer.
 func (r *recovering) repair(w *writer) error {
 	f := r.files[len(r.files)-1]
 	r.Log.doubtful.Store(r.doubtful)
@@ -199,10 +198,9 @@ func (r *recovering) repair(w *writer) error {
 			return fmt.Errorf("truncate the torn tail of segment %d: %w", f.number, err)
 		}
 	}
-	// What nobody promised is perhaps in the system's memory only: the process
-	// ended before a sync, or because one failed, and the next sync would do
-	// nothing for pages that count as clean. Written again, it is on the disk or
-	// there is an error.
+	// Data that is not known to be synced may exist only in the page cache: the process may have exited before a sync,
+	// or after a failed one, and another sync would skip pages that are marked clean. Rewriting the data ensures that
+	// it reaches the disk or that the sync fails.
 	if tail := r.newest.data; r.promised < min(r.end, int64(len(tail))) {
 		if _, err := f.file.WriteAt(tail[r.promised:min(r.end, int64(len(tail)))], r.promised); err != nil {
 			return fmt.Errorf("rewrite the tail of segment %d: %w", f.number, err)
@@ -214,7 +212,7 @@ func (r *recovering) repair(w *writer) error {
 	if err := f.file.SyncData(); err != nil {
 		return fmt.Errorf("sync segment %d: %w", f.number, err)
 	}
-	// The directory may know the newest name in memory only, for the same reason.
+	// For the same reason, the newest segment's directory entry may not be durable.
 	if err := r.opts.FS.SyncDir(r.opts.Dir); err != nil {
 		return fmt.Errorf("sync the log directory: %w", err)
 	}
@@ -229,9 +227,8 @@ func (r *recovering) repair(w *writer) error {
 	return w.note()
 }
 
-// noteDoubt notes that something is going to be cut, before nothing shows it any more.
-// A segment that is continued elsewhere, or whose header is lost, needs no note:
-// everybody who could have lost something is refused.
+// markUnverified durably marks the tail as unverified, before truncation erases the evidence. A segment that was
+// continued, or whose header is lost, needs no marker, because every replica that may have lost data is quarantined.
 func (r *recovering) noteDoubt(f recoveredFile) error {
 	if f.header == nil || f.header.status == statusContinued {
 		return nil
@@ -246,7 +243,7 @@ func (r *recovering) noteDoubt(f recoveredFile) error {
 	return nil
 }
 
-// roll goes on in a new segment, whose checkpoint says what is refused.
+// roll starts a new segment, whose checkpoint persists the quarantines.
 func (r *recovering) roll(w *writer) error {
 	p, err := r.prepareNow()
 	if err != nil {
@@ -260,7 +257,7 @@ func (r *recovering) roll(w *writer) error {
 	return nil
 }
 
-// result reports what was found.
+// result returns the outcome of the recovery.
 func (r *recovering) result() *Recovery {
 	rec := &Recovery{
 		NodeID:     r.opts.NodeID,

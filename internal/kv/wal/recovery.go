@@ -1,15 +1,15 @@
 package wal
 
-// Recovery is what Open found.
+// Recovery describes the state that Open recovered.
 type Recovery struct {
-	// NodeID is the owner's.
+	// NodeID identifies the log's owner.
 	NodeID string
-	// New: there was no log.
+	// New is true if Open created the log.
 	New bool
-	// Replicas are those that can go on, by partition.
+	// Replicas holds the intact replicas, by partition.
 	Replicas map[uint32]*Replica
-	// Refused are those that could have lost something. Their entries cannot be
-	// read; they must be removed by a Tombstone, and rebuilt under a new ID.
+	// Quarantined holds the replicas that may have lost data. Their entries cannot be read. They must be removed with a
+	// Tombstone and rebuilt under a new ID.
 	Refused map[uint32]Refusal
 	// Tombstones are the smallest allowed replica IDs, by partition.
 	Tombstones map[uint32]uint64
@@ -18,25 +18,22 @@ type Recovery struct {
 	// MetaStale is not nil if a newer Meta could have been lost.
 	MetaStale *Refusal
 
-	// Cut is not nil if something after the last whole write was thrown away: a
-	// write that was under way or, if it rotted and the log was not closed in
-	// order, the last one that was synced.
+	// TornTail is not nil if data after the last complete write was discarded. That data was an in-flight write or, if
+	// the log was not closed cleanly, possibly the last synced write after corruption.
 	Cut *Cut
-	// Clean: the log was closed in order, so that all that was ever synced is
-	// here or in Damage.
+	// Clean is true if the log was closed cleanly, in which case everything ever synced was either recovered or is
+	// listed in Damage.
 	Clean bool
-	// Unaccounted is how many records were lost (at least) that cannot be said to
-	// be those of a partition in Refused or of one that ended since. If it is not
-	// 0, a replica whose creation was among them is missing without being named,
-	// and a tombstone that was among them is missing as well.
-	// It is told as long as the damaged segment exists.
+	// Unaccounted is a lower bound on the number of lost records that cannot be attributed to a quarantined partition
+	// or to one whose replica has since been removed. If it is not 0, a replica whose creation record was lost is
+	// missing without being reported, and a lost tombstone is missing too. It is reported as long as the damaged
+	// segment exists.
 	Unaccounted int64
-	// Damage lists all places that could not be read, whether or not something
-	// that matters was there.
+	// Damage lists all unreadable regions, whether or not they held data that is still needed.
 	Damage []Damage
 }
 
-// Replica is a replica that the log has whole.
+// Replica is a replica that was recovered intact.
 type Replica struct {
 	Replica   uint64
 	Create    []byte
@@ -45,32 +42,32 @@ type Replica struct {
 	// First and Last are the indexes of the entries that can be read; First is
 	// Last+1 if there are none.
 	First, Last uint64
-	// Doubtful: entries and snapshots that were synced last could be among what was
-	// cut, now or at an earlier start, and Log.EndDoubt was not called since. Terms,
-	// votes, creations, removals and Meta are never in doubt.
+	// TailUnverified is true if the most recently synced entries and snapshots may have been discarded with a torn
+	// tail, by this Open or an earlier one, and Log.MarkTailVerified has not been called since. Terms, votes,
+	// creations, removals and Meta are never affected.
 	Doubtful bool
 }
 
-// Refusal says why something is not trusted.
+// Quarantine describes why a replica or the node's state is not trusted.
 type Refusal struct {
-	Replica uint64 // 0: unknown, or the node's own state
+	Replica uint64 // 0 if unknown, and for the node's state
 	Segment uint64
 	Offset  int64
 	Reason  string
 }
 
-// Cut is a torn tail that was zeroed.
+// TornTail is an incomplete write at the end of the log that recovery zeroed.
 type Cut struct {
 	Segment uint64
 	Offset  int64
-	Bytes   int64 // from Offset to the last byte that was not zero, or should not have been
+	Bytes   int64 // from Offset to the last nonzero byte, or to the end of a missing end mark
 }
 
-// Damage is a place of the log that could not be read.
+// Damage is an unreadable region of the log.
 type Damage struct {
 	Segment uint64
 	Offset  int64
-	Bytes   int64  // 0: unknown
-	Records uint32 // how many were lost there; 0: unknown or none
+	Bytes   int64  // 0 if unknown
+	Records uint32 // number of records lost; 0 if unknown or none
 	Reason  string
 }

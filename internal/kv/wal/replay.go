@@ -2,25 +2,25 @@ package wal
 
 import "fmt"
 
-// replay brings the state and the groups forward by the records of the log, in
-// order. The rules:
+// replay applies the log's records, in order, to the state and the groups. The rules are:
 //
-//   - Records of a Write count when its last one is there.
-//   - An entry cuts everything from its index on, also below the snapshot.
-//   - A snapshot from the leader leaves no entry standing, and neither does one
-//     above the last entry.
-//   - A tombstone ends whatever the partition had. Creating a replica with a
-//     smaller ID, and anything else for a partition without a replica, has no effect.
-//   - A checkpoint repeats the small state; it is believed where the records
-//     before it are missing.
+//   - The records of a Write take effect only if its last record is present.
+//   - An entry truncates the log from its index on, even below the snapshot.
+//   - A snapshot from the leader drops all entries, and so does a snapshot beyond
+//     the last entry.
+//   - A tombstone removes all of the partition's data. Creating a replica with a
+//     smaller ID has no effect, nor has any other record for a partition without
+//     a replica.
+//   - A checkpoint repeats all state except the entries. It is authoritative if
+//     the records before it are missing.
 type replay struct {
 	log   *Log
 	state *state
 	views map[uint32]*view
 	account
 
-	write []recordAndCRC // of a Write whose last record is still to come
-	chain chain          // of the segment, over what was applied
+	write []recordAndCRC // records of a Write whose last record has not been read yet
+	chain chain          // over the applied records of the current segment
 }
 
 type recordAndCRC struct {
@@ -28,19 +28,19 @@ type recordAndCRC struct {
 	crc uint32
 }
 
-// view is what the replay knows of a partition besides its state.
+// partitionReplay is the per-partition bookkeeping that only replay needs.
 type view struct {
-	seen uint64 // ordinal of its last record
-	used uint64 // number of the last segment with a record of it that is no checkpoint
+	seen uint64 // ordinal of the partition's last record
+	used uint64 // last segment with one of its records, excluding checkpoints
 
 	// suspect is set when records of this partition are missing.
 	suspect *Refusal
-	// known: a checkpoint behind the missing records said what the state was, and
-	// that knownLast was the last entry; so only entries up to that can be wrong.
+	// bounded is set when a checkpoint after the missing records has restated the state. Only entries up to
+	// lastSuspectIndex, the checkpoint's last index, can then be wrong.
 	known     bool
 	knownLast uint64
 
-	snapshot Place // of the newest snapshot's record
+	snapshot Place // position of the newest snapshot's record
 }
 
 func newReplay(l *Log, s *state) *replay {
@@ -62,7 +62,7 @@ func (r *replay) begin(s *segmentScan, oldest bool) {
 	r.account.begin(s, oldest)
 }
 
-// record takes the next record.
+// record processes the next record.
 func (r *replay) record(rec *Record, crc uint32) {
 	if r.misses(rec) {
 		r.flush()
@@ -75,18 +75,18 @@ func (r *replay) record(rec *Record, crc uint32) {
 	}
 }
 
-// lost takes note of bytes that hold no record although they did.
+// recordUnreadable records a byte range whose records cannot be read.
 func (r *replay) lost(from, to int64) {
 	r.flush()
 	r.bad(Damage{Segment: r.scan.number, Offset: from, Bytes: to - from, Reason: unreadable})
 }
 
-// missing takes note of a segment whose file is not there.
+// recordMissingSegment records that a segment file is missing.
 func (r *replay) missing(segment uint64) {
 	r.bad(Damage{Segment: segment, Reason: "the segment file is missing"})
 }
 
-// flush applies the records that were collected.
+// flush applies the pending records.
 func (r *replay) flush() {
 	for i := range r.write {
 		rec := &r.write[i]
@@ -100,8 +100,8 @@ func (r *replay) flush() {
 	r.write = r.write[:0]
 }
 
-// cutIncomplete drops the records of a Write whose last one is not there, and
-// returns where the log ends without them.
+// dropIncomplete drops the records of a Write whose last record is missing, and returns the offset at which the log
+// ends without them.
 func (r *replay) cutIncomplete(end int64) int64 {
 	if len(r.write) == 0 {
 		return end
@@ -136,8 +136,8 @@ func (r *replay) apply(rec *Record) error {
 		return nil
 	case TypeCreate:
 		if v.suspect != nil {
-			// A tombstone could be among what is lost. No smaller ID can have
-			// been left alive by it.
+			// The lost records could include a tombstone. It is safe to assume that it excluded every ID below this
+			// replica's.
 			s.tombstone = max(s.tombstone, rec.Index)
 		}
 		if s.begin(rec.Index, clone(rec.Payload)) {
@@ -179,16 +179,16 @@ func (r *replay) apply(rec *Record) error {
 
 func (r *replay) applyEntry(rec *Record, s *replicaState, g *Group) {
 	if rec.Index > g.last()+1 {
-		// What is between was lost, or is behind a snapshot that is still to
-		// come; the judgement at the end sees which.
+		// The entries in between were either lost or are covered by a later snapshot. quarantineDamaged determines
+		// which.
 		g.restart(rec.Index, 0)
 	}
 	g.file(rec.Index, rec.Term, location{uint32(rec.Segment), uint32(rec.Offset), uint32(len(rec.Payload))})
 	s.setLast(rec.Index, rec.Term)
 }
 
-// applyCheckpoint believes a checkpoint of the oldest segment, and one behind
-// missing records; any other only has to agree.
+// applyCheckpoint adopts the state in a checkpoint that is in the oldest segment or follows missing records. Any other
+// checkpoint is only checked against the replayed state.
 func (r *replay) applyCheckpoint(rec *Record, v *view) error {
 	c, err := decodeCheckpoint(rec)
 	if err != nil {
@@ -242,7 +242,7 @@ func (r *replay) applyNode(rec *Record) error {
 	return nil
 }
 
-// suspect notes that a partition is not what it should be.
+// markSuspect records that a partition's replayed state may be wrong.
 func (r *replay) suspect(partition uint32, p Place, reason string) {
 	v := r.view(partition)
 	if v.suspect == nil || v.known {
@@ -251,7 +251,7 @@ func (r *replay) suspect(partition uint32, p Place, reason string) {
 	v.known = false
 }
 
-// compareChain checks a sealed segment against what the next header says of it.
+// compareChain checks a sealed segment's CRC chain against the value in the next segment's header.
 func (r *replay) compareChain(want uint32) {
 	number := r.scan.number
 	if r.chain.sum == want || r.hole.Segment == number {

@@ -81,8 +81,8 @@ func TestReplayRules(t *testing.T) {
 	}
 }
 
-// TestACutTailStaysCut: what was behind an unreadable record of a torn tail is still
-// a record, and must not come back when something as long is written before it.
+// TestTruncatedTailDoesNotReappear checks that a valid record after the unreadable one in a torn tail is not
+// resurrected when a record of the same length is later written before it.
 func TestACutTailStaysCut(t *testing.T) {
 	f := newForged()
 	f.roll(0)

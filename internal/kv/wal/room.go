@@ -13,18 +13,19 @@ type Space struct {
 	Own int64
 	// Snapshots is the size of the current snapshots.
 	Snapshots int64
-	// Needed is the segments that stay until a replica writes a snapshot, and Retained the others.
+	// Needed is the size of the segments that cannot be deleted until a replica takes a snapshot. Retained is the size
+	// of the others.
 	Needed, Retained int64
 	// Segment and Ballast are Options.SegmentBytes and Options.ReserveBytes.
 	Segment, Ballast int64
-	// Written is the value of Log.Appended up to which the segments above contain the log.
+	// Written is the value of Log.Appended that the segment sizes above reflect.
 	Written int64
 }
 
 // Appended returns the number of bytes appended since the log was opened, including those that are still queued.
 func (l *Log) Appended() int64 { return l.appended.Load() }
 
-// Space measures the volume now.
+// Space measures the volume's current usage.
 func (l *Log) Space() (Space, error) {
 	u, err := l.opts.FS.Usage(l.opts.Dir)
 	if err != nil {
@@ -45,18 +46,20 @@ func (l *Log) Space() (Space, error) {
 	}
 	s.Retained, s.Own = max(0, all-s.Needed), all+s.Snapshots
 	if s.Free > 8*(s.Own+s.Segment) {
-		return s, nil // the other files make no difference
+		return s, nil // with this much free space, the other files do not matter
 	}
 	s.Own = l.filesIn(l.opts.SnapshotDir, func(string) bool { return true }) + l.segments.bytes() +
 		l.filesIn(l.opts.Dir, func(name string) bool { return name == ballastName || strings.HasSuffix(name, temporarySuffix) })
-	// Files have grown and gone meanwhile. Of the two errors, a little too much room is the harmless one.
+	// Files may have grown or been deleted in the meantime. Overestimating the free space slightly is the harmless
+	// error.
 	if u, err = l.opts.FS.Usage(l.opts.Dir); err == nil {
 		s.Free = max(s.Free, int64(u.Free))
 	}
 	return s, nil
 }
 
-// filesIn returns the size of some files in a directory. A file that has just been deleted counts as empty.
+// sizeOfFiles returns the total size of the files in dir that include selects. A file that has just been deleted counts
+// as empty.
 func (l *Log) filesIn(dir string, counts func(name string) bool) (sum int64) {
 	names, _ := l.opts.FS.List(dir)
 	for _, name := range names {
@@ -66,26 +69,27 @@ func (l *Log) filesIn(dir string, counts func(name string) bool) (sum int64) {
 		if f, err := l.opts.FS.Open(path.Join(dir, name)); err == nil {
 			size, _ := f.Size()
 			sum += size
-			_ = f.Close() // it was only read
+			_ = f.Close() // opened read-only
 		}
 	}
 	return sum
 }
 
-// Trim says whether the volume needs the room of the segments that are only retained, for lagging followers or for the
-// archive. While it does, they are deleted as soon as no replica needs them.
+// Trim enables or disables trimming, for when the volume is low on space. While it is enabled, segments are not
+// retained for lagging followers or for the archive, but deleted as soon as no replica needs them.
 func (l *Log) Trim(on bool) {
 	if was := l.keeper.trim.Swap(on); on && !was || l.Full() {
 		l.keeper.wakeUp()
 	}
 }
 
-// LendReserve says whether a snapshot needs the space of the ballast and of the spare file. While it does, the log keeps neither.
+// LendReserve sets whether the space of the ballast and the spare file is lent to a snapshot. While it is, the log
+// keeps neither file.
 func (l *Log) LendReserve(on bool) {
 	if l.keeper.lent.Swap(on) != on {
 		l.keeper.wakeUp()
 	}
 }
 
-// isShort tells whether only necessary files are kept.
+// lowOnSpace reports whether only essential files should be kept.
 func (k *keeper) isShort() bool { return k.full.Load() || k.trim.Load() }

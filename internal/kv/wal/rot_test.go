@@ -14,29 +14,29 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// image is a log as a crash left it, with the place of its last batch.
+// crashImage is the state of a log after a crash, with the position of its last batch.
 type image struct {
 	fs       *crashfs.FS
 	history  history
 	segment  string
-	from, to int64                // the last batch
+	from, to int64                // byte range of the last batch
 	records  map[int64]wal.Record // all records of that segment, by offset
-	before   int                  // writes before the last batch
-	all      int                  // writes after which the log is as it is
-	refused  int                  // replicas that were refused in all checks
+	before   int                  // number of writes before the last batch
+	all      int                  // number of writes in the undamaged image
+	refused  int                  // total replicas quarantined in all checks
 }
 
-// ending brings a log to a certain end, after which the machine stops.
+// crashScenario puts a log's last batch into a particular state before the machine stops.
 type ending struct {
 	name string
-	// end appends the last batch, calls written, and does whatever comes after.
+	// end appends the last batch, calls written, and performs any further steps.
 	end func(t *testing.T, s *script, batch []*wal.Write, written func())
-	// promised: the disk must not be able to hide that the batch was synced.
+	// knownSynced means that corruption must not be able to hide that the batch was synced.
 	promised bool
-	// all: every partition has a record behind the batch.
+	// followed means that every partition has a record after the batch.
 	all bool
-	// pledged: something in the batch is promised before it is acknowledged. plain:
-	// nothing is.
+	// forced requires a batch with a write that forces a sync marker before it is acknowledged. unforced requires a
+	// batch without one.
 	pledged, plain bool
 }
 
@@ -83,7 +83,7 @@ var endings = []ending{
 	}},
 }
 
-// newImage runs a script to an ending. It tries until the last batch and what comes
+// newCrashImage runs a random script that ends in the given scenario. It retries until the last batch and everything
 // after it are in one segment.
 func newImage(t *testing.T, seed uint64, e ending) *image {
 	for ; ; seed++ {
@@ -103,7 +103,7 @@ func newImage(t *testing.T, seed uint64, e ending) *image {
 			w, err := s.step()
 			require.NoError(t, err)
 			if w != nil {
-				pledged = pledged || s.pledges(w) || e.plain && w.Snapshot != nil // it may have a file deleted
+				pledged = pledged || s.pledges(w) || e.plain && w.Snapshot != nil // a snapshot may delete a file
 				s.now.apply(w)
 				batch = append(batch, w)
 			}
@@ -117,7 +117,7 @@ func newImage(t *testing.T, seed uint64, e ending) *image {
 		var to int64
 		e.end(t, s, batch, func() { _, to, _ = layout(t, s.fs.Crash(1, 0)) })
 		s.fs.StopAfter(0)
-		_ = s.log.Close() // the machine is gone; this ends the goroutines
+		_ = s.log.Close() // the machine has stopped; this only ends the goroutines
 		img := &image{fs: s.fs.Crash(1, 0), history: s.history, from: from, to: to, before: before}
 		img.segment, _, img.records = layout(t, img.fs)
 		if img.segment == segment {
@@ -130,8 +130,7 @@ func newImage(t *testing.T, seed uint64, e ending) *image {
 	}
 }
 
-// contained returns how many writes a log has that may have lost the last batch. If it
-// lost something, that must show.
+// recoveredWrites returns the number of writes in a log that may have lost its last batch. Any loss must be reported.
 func (img *image) contained(t *testing.T, l *wal.Log, rec *wal.Recovery) int {
 	h := img.history
 	h.acked = min(h.acked, img.before)
@@ -140,15 +139,14 @@ func (img *image) contained(t *testing.T, l *wal.Log, rec *wal.Recovery) int {
 	return n
 }
 
-// pledges tells whether a write, which the model does not contain yet, has what is
-// promised before it is acknowledged.
+// forcesSync reports whether a write, not yet applied to the model, forces a sync marker before it is acknowledged.
 func (s *script) pledges(w *wal.Write) bool {
 	r := s.now.replicas[w.Partition]
 	return w.Meta != nil || w.Create != nil || w.Tombstone != 0 ||
 		w.HardState != nil && (w.HardState.Term != r.hard.Term || w.HardState.Vote != r.hard.Vote)
 }
 
-// settle waits until a log with a short PromiseDelay has nothing left to do.
+// awaitIdle waits until a log with a short SyncMarkerDelay has nothing left to do.
 func settle(t *testing.T, s *script) {
 	last := -1
 	require.Eventually(t, func() bool {
@@ -180,8 +178,7 @@ func layout(t *testing.T, fs *crashfs.FS) (segment string, end int64, records ma
 	return segment, end, records
 }
 
-// damage is a way to spoil a file at an offset. It returns the bytes that could
-// have changed.
+// damage is a way to corrupt a file at an offset. do returns the byte range that may have changed.
 type damage struct {
 	name string
 	do   func(img *image, fs *crashfs.FS, off int64, rng *rand.Rand) (from, to int64, err error)
@@ -200,8 +197,7 @@ var damages = []damage{
 	}},
 }
 
-// touched returns the partitions of the image's records with a byte in a range that
-// is not the same any more.
+// damagedPartitions returns the partitions of the records that overlap a byte range and differ from the image.
 func (img *image) touched(t *testing.T, fs *crashfs.FS, from, to int64) map[uint32]bool {
 	before, err := img.fs.ReadFile(img.segment)
 	require.NoError(t, err)
@@ -217,8 +213,8 @@ func (img *image) touched(t *testing.T, fs *crashfs.FS, from, to int64) map[uint
 	return ps
 }
 
-// TestTheLastBatchDamagedAnywhere damages every byte of the last batch in every
-// way, for every state that a crash can leave it in.
+// TestLastBatchCorruptedAtEveryOffset applies each kind of damage to every byte of the last batch, in every crash
+// scenario.
 func TestTheLastBatchDamagedAnywhere(t *testing.T) {
 	seed := testSeed(t)
 	rng := rand.New(rand.NewPCG(seed, 2))
@@ -255,8 +251,8 @@ func TestTheLastBatchDamagedAnywhere(t *testing.T) {
 	}
 }
 
-// check opens a damaged copy of the image. It returns true if something
-// acknowledged is missing and only Recovery.Cut tells that.
+// check opens a damaged copy of the image. It reports whether an acknowledged write is missing with Recovery.TornTail
+// as the only indication.
 func (img *image) check(t *testing.T, e ending, fs *crashfs.FS, from, to int64) (hidden bool) {
 	touched := img.touched(t, fs, from, to)
 	earlier := img.touched(t, fs, from, img.from)
@@ -266,18 +262,17 @@ func (img *image) check(t *testing.T, e ending, fs *crashfs.FS, from, to int64) 
 	for _, r := range rec.Replicas {
 		require.Equal(t, rec.Cut != nil, r.Doubtful)
 	}
-	// Promises that went with what they promised are of no use.
+	// Later records prove nothing if they were destroyed together with the batch.
 	promised := e.promised && (!e.all || to <= img.to)
 	if !promised && len(earlier) > 0 {
-		// A sector that the last batch only shares: what was in it before is
-		// promised by the batch, or lost with all of it.
+		// The last batch shares this sector with earlier records. Either the rest of the batch proves that they were
+		// synced, or they are lost with the whole batch.
 		img.contained(t, l, rec)
 		return false
 	}
 	if !promised {
-		// The batch looks like one that was under way. If it was acknowledged, it
-		// is the one thing that can go without being named; unless a file was
-		// deleted because of it.
+		// The batch looks like a torn write. If it was acknowledged, it is the only data that can be lost without a
+		// quarantine, unless it caused a file to be deleted.
 		if img.history.acked == img.before {
 			requireWhole(t, rec)
 		}
@@ -302,13 +297,13 @@ func (img *image) check(t *testing.T, e ending, fs *crashfs.FS, from, to int64) 
 			require.True(t, touched[p], "partition %d lost nothing: %+v", p, rec.Refused[p])
 		}
 	}
-	img.history.prefix(t, l, rec) // who is not refused has everything
+	img.history.prefix(t, l, rec) // replicas that are not quarantined have all their data
 	img.checkRefusalsLast(t, l, fs, rec)
 	return false
 }
 
-// checkRefusalsLast restarts the log: who was refused stays refused until it is
-// removed, and nobody else suffers.
+// checkQuarantinePersists restarts the log and checks that replicas stay quarantined until they are removed, and that
+// the others are unaffected.
 func (img *image) checkRefusalsLast(t *testing.T, l *wal.Log, fs *crashfs.FS, rec *wal.Recovery) {
 	require.NoError(t, l.Close())
 	l, again, err := wal.Open(options(fs))

@@ -10,28 +10,26 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 )
 
-// unreadable is the reason of a Damage where records should be.
+// unreadable is the Damage reason for a region that should hold records.
 const unreadable = "no readable record at this offset"
 
-// segmentScan reads the records of one segment's bytes, also behind damage.
+// segmentScan reads the records of one segment, resuming after damaged regions.
 type segmentScan struct {
 	number uint64
 	data   []byte
 	seed   uint32
-	header *segmentHeader // nil if no copy of it can be read
+	header *segmentHeader // nil if no copy is readable
 	newest bool
-	// end is where the records end, as the next segment's header says; 0 if that
-	// is not known.
+	// end is the offset at which the records end according to the next segment's header, or 0 if unknown.
 	end       int64
-	nextChain uint32 // what the next segment's header says of this one, if end is known
+	nextChain uint32 // this segment's CRC chain according to the next header; valid if end is known
 
-	promised int64 // everything before it was synced once; see promise
-	scanned  bool  // promised takes the whole segment into account
+	promised int64 // everything before this offset was synced; see syncedBound
+	scanned  bool  // knownSynced reflects the whole segment
 }
 
-// run visits all records in order. Where there should be one and is none, it calls
-// lost with the bytes that cannot be read, and goes on behind them. It returns where
-// the records end; what is behind that was never promised.
+// run visits all records in order. Where synced data is unreadable, it calls lost with the byte range and resumes after
+// it. It returns the offset at which the records end; nothing after that offset is known to have been synced.
 func (s *segmentScan) run(visit func(r *Record, crc uint32), lost func(from, to int64)) int64 {
 	off := int64(recordsStart)
 	var r Record
@@ -81,8 +79,8 @@ func (s *segmentScan) find(off, limit int64) int64 {
 	return limit
 }
 
-// promise returns up to where everything was synced, according to anything that
-// can be read, given that there is no record at an offset.
+// syncedBound returns the offset up to which the segment is known to have been synced, using all readable headers and
+// records. bad is an offset that holds no valid record.
 func (s *segmentScan) promise(bad int64) int64 {
 	if s.scanned {
 		return s.promised
@@ -112,8 +110,8 @@ func (s *segmentScan) promise(bad int64) int64 {
 	return s.promised
 }
 
-// remains returns how many bytes behind the last whole write are neither its mark nor
-// zeros. A mark that is missing counts.
+// tornBytes returns the length of the torn write after end, the end of the last complete write. It is 0 if only the end
+// mark and zeros follow. A missing end mark counts as torn.
 func (s *segmentScan) remains(end int64) int64 {
 	from := end
 	if bytes.HasPrefix(s.data[min(end, int64(len(s.data))):], []byte(endMark)) {
@@ -127,8 +125,7 @@ func (s *segmentScan) remains(end int64) int64 {
 	return 0
 }
 
-// nonZeroEnd returns the offset behind the last byte from an offset on that is not
-// zero, or the offset.
+// nonZeroEnd returns the offset just past the last nonzero byte at or after off, or off if there is none.
 func (s *segmentScan) nonZeroEnd(off int64) int64 {
 	end := int64(len(s.data))
 	for end-8 > off && binary.LittleEndian.Uint64(s.data[end-8:]) == 0 {
@@ -140,9 +137,8 @@ func (s *segmentScan) nonZeroEnd(off int64) int64 {
 	return end
 }
 
-// readFile reads a whole file, into buf if it is large enough. An error of the
-// disk is returned as it is: it may be gone the next time, which nothing that
-// could be done to the log in its place would be.
+// readFile reads a whole file, into buf if it is large enough. An I/O error is returned rather than treated as
+// corruption: the error may be transient, whereas a repair would be permanent.
 func readFile(f vfs.File, buf []byte) ([]byte, error) {
 	size, err := f.Size()
 	if err != nil {
@@ -162,9 +158,8 @@ func readFile(f vfs.File, buf []byte) ([]byte, error) {
 	return buf, nil
 }
 
-// bestHeader returns the newest readable copy of a segment's header, whether the
-// original is among those that can be read, and an errVersion if any copy has
-// another version. It returns nil if there is none.
+// bestHeader returns the newest readable copy of a segment's header, or nil if there is none, and reports whether the
+// original header is readable. It returns an errVersion if any copy has a different format version.
 func bestHeader(data []byte, number uint64) (best *segmentHeader, original bool, err error) {
 	for _, off := range []int{0, noteOffset1, noteOffset2} {
 		if len(data) < off+headerBytes {

@@ -44,21 +44,20 @@ func options(fs *crashfs.FS) wal.Options {
 	}
 }
 
-// script is a random life of a log with several partitions. It keeps the rules of
-// Raft: what is committed is never overwritten.
+// script applies a random workload to a log with several partitions. As in Raft, it never overwrites committed entries.
 type script struct {
 	rng   *rand.Rand
 	fs    *crashfs.FS
 	log   *wal.Log
 	fatal chan error
 	history
-	now   *model // after all that was appended
+	now   *model // state after all appended writes
 	files int
-	large int // size of the largest entries, in bytes
+	large int // upper bound on the size of an entry
 	ids   map[uint32]uint64
 }
 
-// newScript opens a log on fs. It returns an error if that fails.
+// newScript opens a log on fs.
 func newScript(fs *crashfs.FS, seed uint64, change func(*wal.Options)) (*script, error) {
 	s := &script{
 		rng: rand.New(rand.NewPCG(seed, 1)), fs: fs, fatal: make(chan error, 1),
@@ -74,7 +73,7 @@ func newScript(fs *crashfs.FS, seed uint64, change func(*wal.Options)) (*script,
 	return s, err
 }
 
-// do appends writes, and returns false if they are not acknowledged.
+// do applies writes to the model and the log, and reports whether they were acknowledged.
 func (s *script) do(ws ...*wal.Write) bool {
 	for _, w := range ws {
 		s.now.apply(w)
@@ -82,8 +81,8 @@ func (s *script) do(ws ...*wal.Write) bool {
 	return s.append(ws...)()
 }
 
-// append appends writes that the model contains, and returns a function that waits until the last one is
-// acknowledged, and returns false if that does not happen.
+// append appends writes that are already in the model. The returned function waits for the last write and reports
+// whether it was acknowledged.
 func (s *script) append(ws ...*wal.Write) (wait func() bool) {
 	done := make(chan struct{})
 	for i, w := range ws {
@@ -110,7 +109,7 @@ func (s *script) append(ws ...*wal.Write) (wait func() bool) {
 	}
 }
 
-// run does so many steps, and stops early when the log fails.
+// run executes the given number of steps. It stops early and returns false if the log fails.
 func (s *script) run(steps int) bool {
 	for range steps {
 		var ws []*wal.Write
@@ -120,7 +119,7 @@ func (s *script) run(steps int) bool {
 				return false
 			}
 			if w != nil {
-				s.now.apply(w) // so that the next one continues from it
+				s.now.apply(w) // so that the next write builds on it
 				ws = append(ws, w)
 			}
 		}
@@ -136,7 +135,7 @@ func (s *script) data(max int) []byte {
 	return bytes.Repeat([]byte(fmt.Sprintf("<%d>", s.files)), 1+s.rng.IntN(max)/8)
 }
 
-// step returns a random write that is allowed now. An error is one of the disk.
+// step returns a random valid write, or nil. It fails only on a disk error.
 func (s *script) step() (*wal.Write, error) {
 	p := uint32(s.rng.IntN(partitions))
 	r := s.now.replicas[p]
@@ -170,7 +169,7 @@ func (s *script) step() (*wal.Write, error) {
 		}
 		term := r.entries[h.Commit].Term
 		return w, s.snapshot(w, h.Commit, term, false)
-	case k < 18: // a snapshot from the leader, in the middle of nowhere or below the tail
+	case k < 18: // a snapshot from the leader, beyond or within the log
 		index := h.Commit + 1 + uint64(s.rng.IntN(20))
 		h.Term += uint64(s.rng.IntN(2))
 		h.Commit = index

@@ -7,8 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 )
 
-// segment is a file of the log that exists under its name. The newest is the one
-// that is written; all can be read.
+// segment is a log file that has its final name. All segments are readable, and only the newest is appended to.
 type segment struct {
 	number uint64
 	file   vfs.File
@@ -23,13 +22,13 @@ type segment struct {
 
 func (s *segment) size() int64 { return max(s.bytes, s.end.Load()) }
 
-// release ends a use that segments.acquire began.
+// release drops a reference taken by segments.acquire.
 func (s *segment) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.readers--
 	if s.gone && s.readers == 0 {
-		_ = s.file.Close() // only read through
+		_ = s.file.Close() // no longer written to
 	}
 }
 
@@ -60,15 +59,14 @@ func (ss *segments) acquire(number uint64) *segment {
 	return nil
 }
 
-// snapshot returns the segments as they are now.
+// snapshot returns a copy of the current list.
 func (ss *segments) snapshot() []*segment {
 	ss.mu.RLock()
 	defer ss.mu.RUnlock()
 	return append([]*segment(nil), ss.list...)
 }
 
-// removeOldest takes the oldest segment out of the list, and tells whether nobody reads it
-// any more.
+// removeOldest removes the oldest segment from the list and reports whether it has no readers.
 func (ss *segments) removeOldest() (unread bool) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
@@ -78,12 +76,12 @@ func (ss *segments) removeOldest() (unread bool) {
 	defer s.mu.Unlock()
 	s.gone = true
 	if s.readers == 0 {
-		_ = s.file.Close() // only read through
+		_ = s.file.Close() // no longer written to
 	}
 	return s.readers == 0
 }
 
-// bytes returns what all segments occupy.
+// bytes returns the total size of all segments.
 func (ss *segments) bytes() int64 {
 	ss.mu.RLock()
 	defer ss.mu.RUnlock()
@@ -101,7 +99,7 @@ func (ss *segments) close() {
 		s.mu.Lock()
 		s.gone = true
 		if s.readers == 0 {
-			_ = s.file.Close() // everything that matters is synced
+			_ = s.file.Close() // all acknowledged data is synced
 		}
 		s.mu.Unlock()
 	}

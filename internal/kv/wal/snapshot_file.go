@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 )
 
-// A snapshot file is the caller's bytes in blocks:
+// A snapshot file stores opaque bytes in checksummed blocks:
 //
 //	0                 64 KiB             128 KiB
 //	+------------------+------------------+-----+---------------+
@@ -23,16 +23,15 @@ import (
 //	      | crc32c   | length    | content (length bytes)  |
 //	      +----------+-----------+-------------------------+
 //
-// crc32c covers the block's number (8 bytes, little-endian, not stored), length and
-// content. Every block but the last is full (length 65528); the last has the top
-// bit of length set, and the file ends behind it. The file's own CRC, which the log
+// crc32c covers the block's number (8 bytes, little-endian, not stored), length and content. Every block but the last
+// is full (length 65528). The last block has the top bit of length set and ends the file. The file's CRC, which the log
 // keeps in the snapshot record, is the CRC of the blocks' CRCs.
 const (
 	snapshotBlock   = 64 << 10
 	snapshotHeader  = 8
 	snapshotContent = snapshotBlock - snapshotHeader
-	// snapshotPiece is after how many bytes a file is synced, so that a sync of the
-	// log never waits for all of it.
+	// snapshotSyncBytes is the number of bytes between syncs of a snapshot file, so that a sync of the log never has to
+	// wait for a whole snapshot to be flushed.
 	snapshotPiece = 1 << 20
 	lastBlock     = 1 << 31
 
@@ -51,9 +50,8 @@ type SnapshotWriter struct {
 	err       error
 }
 
-// CreateSnapshotFile begins a file in dir, which is the log's SnapshotDir, under a
-// name that no snapshot has used before. Nothing is there under that name until
-// Commit; one of Commit and Abort must be called.
+// CreateSnapshotFile starts writing a snapshot file in dir, the log's SnapshotDir. The name must not have been used by
+// an earlier snapshot. The file does not appear under that name until Commit. The caller must call Commit or Abort.
 func CreateSnapshotFile(fs vfs.FS, dir, name string) (*SnapshotWriter, error) {
 	if name == "" || name == "." || name == ".." || path.Base(name) != name || len(name) > 200 {
 		return nil, fmt.Errorf("create snapshot: %q is not a file name", name)
@@ -65,7 +63,7 @@ func CreateSnapshotFile(fs vfs.FS, dir, name string) (*SnapshotWriter, error) {
 	return &SnapshotWriter{fs: fs, dir: dir, name: name, file: f, block: make([]byte, snapshotHeader, snapshotBlock)}, nil
 }
 
-// Write implements io.Writer. After an error it returns the same again.
+// Write implements io.Writer. Errors are sticky.
 func (w *SnapshotWriter) Write(p []byte) (int, error) {
 	n := 0
 	for len(p) > 0 && w.err == nil {
@@ -100,9 +98,8 @@ func (w *SnapshotWriter) flush(flag uint32) {
 	}
 }
 
-// Commit makes the file durable under its name. It returns the file's size and
-// CRC for the SnapshotRef. After an error nothing is there under that name, or
-// nobody refers to it.
+// Commit syncs the file and durably renames it to its final name. It returns the file's size and CRC for the
+// SnapshotRef. After an error the file either does not exist under that name or is unreferenced.
 func (w *SnapshotWriter) Commit() (size int64, crc uint32, err error) {
 	if w.err == nil {
 		w.flush(lastBlock)
@@ -132,14 +129,14 @@ func (w *SnapshotWriter) Commit() (size int64, crc uint32, err error) {
 
 var errCommitted = errors.New("wal: the snapshot is already committed or aborted")
 
-// Abort throws away what was written. After Commit or Abort it does nothing.
+// Abort discards the file. It does nothing after Commit or Abort.
 func (w *SnapshotWriter) Abort() {
 	if errors.Is(w.err, errCommitted) {
 		return
 	}
 	w.err = errCommitted
-	_ = w.file.Close()                                          // its content is of no interest
-	_ = w.fs.Remove(path.Join(w.dir, w.name) + temporarySuffix) // if not, Open does
+	_ = w.file.Close()                                          // the content is being discarded
+	_ = w.fs.Remove(path.Join(w.dir, w.name) + temporarySuffix) // on failure, Open removes it
 }
 
 // SnapshotReader reads the content of a snapshot file. It is not safe for
@@ -156,8 +153,8 @@ type SnapshotReader struct {
 	err    error
 }
 
-// OpenSnapshotFile opens a file for reading. Reads return an error that wraps
-// ErrCorrupt as soon as they meet a damaged block, before any of its content.
+// OpenSnapshotFile opens a snapshot file for reading. When a read reaches a damaged block, it returns an error wrapping
+// ErrCorrupt and none of that block's content.
 func OpenSnapshotFile(fs vfs.FS, dir, name string) (*SnapshotReader, error) {
 	f, err := fs.Open(path.Join(dir, name))
 	if err != nil {
@@ -219,7 +216,7 @@ func (r *SnapshotReader) corrupt(what string) error {
 // Close closes the file.
 func (r *SnapshotReader) Close() error { return r.file.Close() }
 
-// verifySnapshot reads a whole file and compares it with what the log says of it.
+// verifySnapshot reads a whole snapshot file and checks its size and CRC against ref.
 func verifySnapshot(fs vfs.FS, dir string, ref *SnapshotRef) error {
 	r, err := OpenSnapshotFile(fs, dir, ref.File)
 	if err != nil {

@@ -44,7 +44,7 @@ func TestASnapshotFileGivesBackWhatWasWritten(t *testing.T) {
 		w, err := wal.CreateSnapshotFile(fs, "/log/snapshots", name)
 		require.NoError(t, err)
 		want := content(n)
-		for p := want; len(p) > 0; { // in odd pieces
+		for p := want; len(p) > 0; { // in unaligned chunks
 			k := min(len(p), 10007)
 			_, err := w.Write(p[:k])
 			require.NoError(t, err)
@@ -72,7 +72,7 @@ func TestASyncOfTheLogNeverWaitsForAWholeSnapshotFile(t *testing.T) {
 		before := fs.Count(crashfs.OpSync)
 		_, err = w.Write(make([]byte, 1<<20))
 		require.NoError(t, err)
-		_, err = w.Write(make([]byte, 64<<10)) // a block can still be open
+		_, err = w.Write(make([]byte, 64<<10)) // the last block may still be buffered
 		require.NoError(t, err)
 		require.Greater(t, fs.Count(crashfs.OpSync), before, "every MiB is synced by itself")
 	}
@@ -183,8 +183,8 @@ func TestSnapshotFilesThatNothingRefersToGo(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
-// TestASupersededSnapshotStaysUntilTheNewOneIsDurable supersedes snapshots by
-// writes that nothing syncs; a crash brings one of the old ones back.
+// TestOldSnapshotKeptUntilNewOneIsDurable replaces snapshots with unsynced writes, so that a crash reverts to an older
+// snapshot.
 func TestASupersededSnapshotStaysUntilTheNewOneIsDurable(t *testing.T) {
 	fs := crashfs.New()
 	s := started(t, fs, func(o *wal.Options) { o.Sync = wal.Interval(time.Hour) })

@@ -6,21 +6,21 @@ import (
 	"path"
 )
 
-// Usage is the room that the log takes and has, in bytes.
+// Usage is the log's disk usage, in bytes.
 type Usage struct {
-	Log   int64  // the segment files
-	Free  uint64 // on the volume
-	Total uint64 // of the volume
+	Log   int64  // size of the segment files
+	Free  uint64 // free space on the volume
+	Total uint64 // capacity of the volume
 }
 
 const ballastName = "ballast"
 
-// Full says that the volume has no room for another segment, so that no more
-// should be written than what is needed to make room. The log itself goes on as
-// long as it can. It becomes false by itself when there is room again.
+// Full reports whether the volume lacks space for another segment. Callers should then write only what is needed to
+// free space; the log itself keeps writing as long as it can. The condition clears automatically once space is
+// available.
 func (l *Log) Full() bool { return l.keeper.full.Load() }
 
-// Usage returns the room as it was seen at most a few seconds ago.
+// Usage returns the disk usage, measured at most a few seconds ago.
 func (l *Log) Usage() Usage {
 	u := Usage{Log: l.segments.bytes()}
 	if v := l.keeper.usage.Load(); v != nil {
@@ -29,10 +29,8 @@ func (l *Log) Usage() Usage {
 	return u
 }
 
-// Holding returns the partition whose entries keep the oldest segment from being
-// deleted, and how many bytes of log there are from it on; compacting that
-// partition is what makes room. ok is false if nothing holds any but the newest
-// segment.
+// OldestPin returns the partition whose entries pin the oldest segment, and the size of the log from that segment on.
+// Compacting that partition frees space. ok is false if no segment but the newest is pinned.
 func (l *Log) Holding() (partition uint32, retained int64, ok bool) {
 	list := l.segments.snapshot()
 	if len(list) == 0 {
@@ -57,9 +55,8 @@ func (l *Log) Holding() (partition uint32, retained int64, ok bool) {
 	return partition, retained, ok
 }
 
-// checkSpace looks at the volume. The log is full when the free space (beyond the
-// ballast) would not take another segment, and it is well again when there is
-// room for two and the ballast.
+// checkSpace measures the volume. The log becomes full when the free space, not counting the ballast, cannot hold
+// another segment. It recovers when there is space for two segments and the ballast.
 func (k *keeper) checkSpace() {
 	lent := k.lent.Load()
 	if lent {
@@ -74,10 +71,10 @@ func (k *keeper) checkSpace() {
 	segment, reserve := uint64(k.opts.SegmentBytes), uint64(k.opts.ReserveBytes)
 	switch full := k.full.Load(); {
 	case !full && u.Free < segment && k.dropSpare():
-		k.wakeUp() // look again
+		k.wakeUp() // measure again
 	case !full && u.Free < segment:
 		k.outOfSpace()
-	case lent: // the ballast stays away
+	case lent: // do not recreate the ballast
 	case full && u.Free >= 2*segment+reserve:
 		if k.ballast || k.placeBallast() {
 			k.full.Store(false)
@@ -107,20 +104,20 @@ func (k *keeper) outOfSpace() {
 	}
 }
 
-// placeBallast reserves room.
+// createBallast preallocates the ballast file and reports whether it succeeded.
 func (k *keeper) placeBallast() bool {
 	if k.opts.ReserveBytes <= 0 {
 		k.ballast = true
 		return true
 	}
 	name := path.Join(k.opts.Dir, ballastName)
-	f, err := k.opts.FS.OpenReadWrite(name) // of the last start
+	f, err := k.opts.FS.OpenReadWrite(name) // left by the previous run
 	if errors.Is(err, os.ErrNotExist) {
 		f, err = k.opts.FS.Create(name)
 	}
 	if err == nil {
 		err = f.Preallocate(k.opts.ReserveBytes)
-		_ = f.Close() // it holds nothing
+		_ = f.Close() // it holds no data
 	}
 	if err != nil {
 		k.opts.Logger.Warn("failed to reserve disk space", "error", err)

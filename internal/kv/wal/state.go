@@ -2,34 +2,33 @@ package wal
 
 import "sort"
 
-// state is all that the log knows besides entries: small enough to begin every
-// segment with. The writer and the replay bring it forward by the same methods.
+// state is all of the log's state except the entries. It is small enough to be checkpointed at the start of every
+// segment. The writer and replay update it through the same methods.
 type state struct {
 	replicas map[uint32]*replicaState
-	meta     []byte // of the node; nil if never written
+	meta     []byte // the node's state; nil if never written
 	metaSeq  uint32 // sequence of NodePartition
 	// metaStale is set when a newer meta could have been lost.
 	metaStale *Refusal
 }
 
-// replicaState is what the log knows of a partition.
+// replicaState is the state of one partition.
 type replicaState struct {
-	replica   uint64 // 0: there is none
+	replica   uint64 // 0 if there is none
 	create    []byte
-	tombstone uint64 // no replica ID below it can live here
+	tombstone uint64 // smallest allowed replica ID
 	hard      HardState
 	snapshot  *SnapshotRef
 	last      uint64 // index of the last entry, or of the snapshot if that is newer
 	lastTerm  uint64
 	sequence  uint32 // of the partition's last record
-	// refused is set when something could have been lost. It stays with the
-	// replica, through restarts, until the replica is removed.
+	// quarantine is set if the replica may have lost data. It persists across restarts until the replica is removed.
 	refused *Refusal
 }
 
 func newState() *state { return &state{replicas: map[uint32]*replicaState{}} }
 
-// of returns a partition's state, which it makes if missing.
+// getOrCreate returns a partition's state, creating it if necessary.
 func (s *state) of(partition uint32) *replicaState {
 	r := s.replicas[partition]
 	if r == nil {
@@ -39,7 +38,7 @@ func (s *state) of(partition uint32) *replicaState {
 	return r
 }
 
-// partitions returns those that have a state, in order.
+// partitions returns the partitions that have state, in ascending order.
 func (s *state) partitions() []uint32 {
 	ps := make([]uint32, 0, len(s.replicas))
 	for p := range s.replicas {
@@ -49,7 +48,7 @@ func (s *state) partitions() []uint32 {
 	return ps
 }
 
-// begin starts the life of a replica. It returns false if the tombstone forbids it.
+// start resets the state for a new replica. It returns false if the tombstone forbids the ID.
 func (r *replicaState) begin(replica uint64, create []byte) bool {
 	if replica < r.tombstone || replica == 0 {
 		return false
@@ -62,9 +61,8 @@ func (r *replicaState) remove(smallestAllowed uint64) {
 	*r = replicaState{tombstone: max(r.tombstone, smallestAllowed), sequence: r.sequence}
 }
 
-// resume returns the hard state to go on with. What is in a snapshot is committed.
-// A term is known from the entries, if it was not written otherwise; then there was
-// no vote in it.
+// recoveredHardState returns the hard state to restart with. Everything in the snapshot is committed. If the entries or
+// the snapshot have a higher term than the stored hard state, that term is used; the replica cannot have voted in it.
 func (r *replicaState) resume() HardState {
 	h, term := r.hard, r.lastTerm
 	if r.snapshot != nil {

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Stats is what the log did since it was opened.
+// Stats holds the log's counters since it was opened.
 type Stats struct {
-	Writes  uint64 // Writes made
+	Writes  uint64 // Writes completed
 	Batches uint64 // write calls, each with one or more Writes
 	Bytes   uint64 // bytes written
 	Sync    Latency
@@ -19,15 +19,14 @@ type Latency struct {
 	Count uint64
 	Sum   time.Duration
 	Max   time.Duration
-	// Buckets count durations by the power of two of their microseconds: the
-	// i-th those below 2^i us that the one before does not count; the last all
-	// above.
+	// Buckets is an exponential histogram. Bucket i counts durations below 2^i microseconds that no earlier bucket
+	// counts. The last bucket is unbounded.
 	Buckets [latencyBuckets]uint64
 }
 
 const latencyBuckets = 24 // the last begins at 4 s
 
-// Stats returns the counters. They are read one by one while the writer goes on.
+// Stats returns the counters. They are read individually, so they are not a consistent snapshot.
 func (l *Log) Stats() Stats {
 	s := Stats{
 		Writes:  l.stats.writes.Load(),
@@ -45,7 +44,7 @@ func (l *Log) Stats() Stats {
 	return s
 }
 
-// stats are written by the writer alone.
+// stats holds the counters. Only the writer updates them.
 type stats struct {
 	writes, batches, bytes    atomic.Uint64
 	syncs, syncNanos, syncMax atomic.Uint64

@@ -3,22 +3,21 @@ package wal
 // Entry is one entry of a partition's Raft log.
 type Entry struct {
 	Term, Index uint64
-	// Kind is the Raft library's entry type; the log only keeps it.
+	// Kind is the Raft library's entry type. The log does not interpret it.
 	Kind uint8
-	// Data is the payload, at most MaxRecordBytes. The log keeps the slice in
-	// memory for a while: it must not be changed after Append, and entries that
-	// Group.Entries returned must not be changed at all.
+	// Data is the payload, at most MaxRecordBytes. The log caches the slice, so it must not be modified after Append.
+	// Data returned by Group.Entries must never be modified.
 	Data []byte
 }
 
-// HardState is what a Raft replica must remember besides its entries.
+// HardState is the persistent state of a Raft replica other than its entries.
 type HardState struct {
 	Term, Vote, Commit uint64
 }
 
-// SnapshotRef names a snapshot file and what it stands for.
+// SnapshotRef identifies a snapshot file and the log position it represents.
 type SnapshotRef struct {
-	// Term and Index are of the last entry that the snapshot contains.
+	// Term and Index identify the last entry included in the snapshot.
 	Term, Index uint64
 	// File is the name of the file in the log's snapshot directory, as it was
 	// given to CreateSnapshotFile.
@@ -26,53 +25,46 @@ type SnapshotRef struct {
 	// Size and CRC are what SnapshotWriter.Commit returned.
 	Size int64
 	CRC  uint32
-	// Received: the snapshot came from the leader, so all entries of this
-	// replica go with it. Otherwise the replica made it from its own state, and
-	// entries stay readable as long as their segments exist.
+	// Received is true if the snapshot came from the leader, in which case it replaces all of the replica's entries.
+	// Otherwise the replica took it from its own state, and entries stay readable as long as their segments exist.
 	Received bool
-	// Meta is the caller's, such as the membership at Index. May be nil.
+	// Meta is opaque caller data, such as the membership at Index. It may be nil.
 	Meta []byte
 }
 
-// dropsEntries tells whether the snapshot leaves no entry standing of a log that ends at
-// last: one that came from the leader replaces them all.
+// dropsEntries reports whether the snapshot replaces all entries of a log whose last index is last. A snapshot from the
+// leader always does.
 func (s *SnapshotRef) dropsEntries(last uint64) bool { return s.Received || s.Index > last }
 
-// Write is one change that is made durable as a whole. Which of its parts are set
-// is up to the caller; they take effect in the order of the fields Meta, Tombstone,
-// Create, Snapshot, Entries, HardState. It belongs to the log until Done runs, or
-// for ever if Done is nil.
+// Write is an atomic change to the log. Any combination of its parts may be set. They take effect in the order Meta,
+// Tombstone, Create, Snapshot, Entries, HardState. The log owns the Write until Done runs, or forever if Done is nil.
 type Write struct {
-	// Partition and Replica say whom the write is for. A write for a replica
-	// that is not the partition's living one (it was removed meanwhile) is
-	// dropped, and its Done never runs.
+	// Partition and Replica identify the target. A write for a replica other than the partition's current one, such as
+	// one that has since been removed, is dropped and its Done never runs.
 	Partition uint32
 	Replica   uint64
 
-	// Create, if not nil, starts the life of Replica with this payload and
-	// without any entries, whatever the partition had before.
+	// Create, if not nil, creates Replica with this payload and no entries, replacing any earlier state of the
+	// partition.
 	Create []byte
-	// Entries are consecutive. They replace all entries from the first one's
-	// index on. The first one's index is at most one above the last index.
+	// Entries must be consecutive, and the first index must be at most one above the log's last index. They replace all
+	// entries from that index on.
 	Entries []Entry
-	// HardState, if not nil, replaces the last one.
+	// HardState, if not nil, replaces the previous hard state.
 	HardState *HardState
-	// Snapshot, if not nil, replaces the last one, whose file is deleted once
-	// this write is durable.
+	// Snapshot, if not nil, replaces the previous snapshot, whose file is deleted once this write is durable.
 	Snapshot *SnapshotRef
-	// Tombstone, if not zero, removes the partition's replica and everything it
-	// had: no replica with a smaller ID than this can exist here ever again.
+	// Tombstone, if not zero, removes the partition's replica and all its data. No replica with a smaller ID can be
+	// created in this log afterwards.
 	Tombstone uint64
 
-	// Meta, if not nil, replaces the node's own state. Partition and Replica are
-	// not looked at if nothing else is set.
+	// Meta, if not nil, replaces the node's own state. Partition and Replica are ignored if nothing else is set.
 	Meta []byte
 
-	// NoSync: this write alone is no reason for an fsync. Its Done then means
-	// that it survives the process, not that it survives the machine.
+	// NoSync means that this write does not trigger an fsync. Its Done then guarantees that it survives a process
+	// crash, but not a machine crash.
 	NoSync bool
-	// Pledge: others will rely on this write for good, so an Interval does not put its
-	// sync off.
+	// ForceSync syncs this write immediately even with an Interval, because others will rely on it permanently.
 	Pledge bool
 	// Done, if not nil, runs on the writer's goroutine once the write is
 	// durable, in the order of Append. It must return quickly and may call
@@ -80,12 +72,12 @@ type Write struct {
 	Done func()
 }
 
-// concernsPartition says whether anything but the node's own state is written.
+// affectsPartition reports whether the write contains anything but the node's own state.
 func (w *Write) concernsPartition() bool {
 	return w.Tombstone != 0 || w.Create != nil || w.Snapshot != nil || len(w.Entries) > 0 || w.HardState != nil
 }
 
-// records returns how many records the write takes.
+// records returns the number of records that encode the write.
 func (w *Write) records() int {
 	n := len(w.Entries)
 	for _, set := range []bool{w.Meta != nil, w.Tombstone != 0, w.Create != nil, w.Snapshot != nil, w.HardState != nil} {

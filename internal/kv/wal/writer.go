@@ -10,53 +10,54 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 )
 
-// writer is the log's one goroutine that writes. Everything in it is its own.
+// writer is the only goroutine that appends to the log. It owns all of its fields.
 //
-// A batch is what has queued up while the batch before was synced: one write, one
-// fdatasync, then the Dones in order. There is no waiting for more.
+// It implements group commit. A batch is whatever was queued while the previous batch was being synced. Each batch
+// takes one write and one fdatasync, after which the Done callbacks run in order. The writer never waits for a batch to
+// grow.
 type writer struct {
 	*Log
 
 	seg    *segment
-	header *segmentHeader // of seg
-	seed   uint32         // of seg
+	header *segmentHeader // header of seg
+	seed   uint32         // CRC seed of seg
 	chain  chain          // over seg's records
-	end    int64          // where the next batch goes in seg
-	synced int64          // how much of seg is synced
+	end    int64          // offset of the next batch in seg
+	synced int64          // offset up to which seg is synced
 	next   uint32         // serial of the record at synced
-	serial uint32         // of the next record
-	state  *state         // after the last record
+	serial uint32         // serial of the next record
+	state  *state         // state after the last record
 
-	buf     []byte     // the batch as bytes
-	scratch []byte     // for a payload
-	batch   []queued   // the batch as Writes, which buf holds the records of
-	places  []location // of the batch's entries
-	urgent  bool       // something in the batch wants a sync
-	pledged bool       // and wants it with an Interval as well, and a note
-	// termOpen: a term or vote was written that no note promises yet.
+	buf     []byte     // the encoded batch
+	scratch []byte     // buffer for encoding payloads
+	batch   []queued   // the Writes encoded in buf
+	places  []location // locations of the batch's entries
+	urgent  bool       // a write in the batch needs a sync
+	pledged bool       // a write needs a sync and a sync marker, even with an Interval
+	// termUnmarked is set when a term or vote has been written that no sync marker covers yet.
 	termOpen bool
 	durable  afterSync
 
 	lastSync time.Time
 	lastNote time.Time
-	lastWork time.Time // of a manual log
-	noted    bool      // the notes of seg say that everything is synced
+	lastWork time.Time // used only by a manual log
+	noted    bool      // the sync marker covers everything in seg
 }
 
-// afterSync is what may be done once everything written is synced.
+// postSyncWork is work that must wait until everything written so far is synced.
 type afterSync struct {
 	edits []settled
-	files []string // snapshot files that nothing refers to any more
+	files []string // obsolete snapshot files
 }
 
-// settled is a write that dropped entries or brought a snapshot.
+// durableUpdate describes a write that dropped entries or installed a snapshot.
 type settled struct {
 	group              *Group
 	edits, life, index uint64
 }
 
-// maxBatchBytes is when a batch is written although more is queued: the latency of
-// the first in it matters more than one more sync.
+// maxBatchBytes is the size at which a batch is flushed even if more writes are queued. Beyond it, the latency of the
+// first write matters more than saving a sync.
 const maxBatchBytes = 8 << 20
 
 // run writes until the log is closed or fails.
@@ -68,7 +69,7 @@ func (w *writer) run() {
 	w.ended(err)
 }
 
-// ended notes why nothing is written any more, and tells the owner of a failure.
+// terminate marks the writer as stopped and reports a failure to the log's owner.
 func (w *writer) ended(err error) {
 	w.refuseAppends()
 	failed := err != nil && !errors.Is(err, ErrClosed)
@@ -97,7 +98,7 @@ func (w *writer) loop() error {
 		}
 		select {
 		case <-w.wake:
-			runtime.Gosched() // as many as can run may share the sync
+			runtime.Gosched() // let other runnable goroutines join the batch
 		case <-timer.C:
 			if err := w.idle(); err != nil {
 				return err
@@ -114,8 +115,7 @@ func (w *writer) loop() error {
 	}
 }
 
-// pause returns when idle wants to be called next; 0 for not before something was
-// written.
+// idleDelay returns the time until idle should next be called, or 0 if it has nothing to do before the next write.
 func (w *writer) pause() time.Duration {
 	switch {
 	case w.synced < w.end && w.mode() != Always:
@@ -126,7 +126,7 @@ func (w *writer) pause() time.Duration {
 	return 0
 }
 
-// idle syncs what is left to sync, and notes it.
+// idle syncs any unsynced data or, if there is none, brings the sync marker up to date.
 func (w *writer) idle() error {
 	if w.synced < w.end {
 		return w.sync()
@@ -137,21 +137,21 @@ func (w *writer) idle() error {
 	return w.note()
 }
 
-// finish leaves a log of which every byte is promised.
+// finish syncs the log and writes a sync marker that covers all of it.
 func (w *writer) finish() error {
 	if w.synced < w.end {
 		if err := w.sync(); err != nil {
 			return err
 		}
 	}
-	if !w.doubtful.Load() { // else the next start has to know
+	if !w.doubtful.Load() { // otherwise the next Open must see that status
 		w.header.status = statusClosed
 	}
 	if err := w.note(); err != nil {
 		return err
 	}
-	// The note says where the log ends. Builds that know no mark would take it for the
-	// remains of a write.
+	// The sync marker now records where the log ends, so erase the end mark. Versions that do not know the mark would
+	// mistake it for a torn write.
 	if _, err := w.seg.file.WriteAt(make([]byte, len(endMark)), w.end); err != nil {
 		return fmt.Errorf("remove the end marker at %s: %w", w.place(w.end), err)
 	}
@@ -190,12 +190,12 @@ func (w *writer) write(q []queued) error {
 	return w.flush()
 }
 
-// flush writes the batch, syncs it if it wants that, and runs its Dones.
+// flush writes the batch, syncs it if required, and runs its Done callbacks.
 func (w *writer) flush() error {
 	if len(w.batch) == 0 {
 		return nil
 	}
-	if len(w.buf) > 0 { // else: Writes of nothing, which wait for those before
+	if len(w.buf) > 0 { // empty Writes only wait for earlier ones
 		size := len(w.buf)
 		w.buf = append(w.buf, endMark...)
 		if _, err := w.seg.file.WriteAt(w.buf, w.end); err != nil {
@@ -215,8 +215,8 @@ func (w *writer) flush() error {
 		}
 	}
 	if w.pledged && w.synced == w.end {
-		// Promised before anybody relies on it, so that it cannot rot into something
-		// that was never finished. It is rare enough for a second sync.
+		// Write a sync marker before acknowledging the write, so that later corruption of it cannot be mistaken for a
+		// torn write. Such writes are rare enough to afford a second sync.
 		if err := w.note(); err != nil {
 			return err
 		}
@@ -247,8 +247,8 @@ func (w *writer) wantsSync() bool {
 	}
 }
 
-// publish tells the groups where their entries are, and keeps the memory that the
-// entries take within its bound.
+// publish passes the locations of the batch's entries to their groups, and evicts cached entries until the cache is
+// within its limit.
 func (w *writer) publish() {
 	places := w.places
 	for i := range w.batch {
@@ -263,13 +263,12 @@ func (w *writer) publish() {
 			g.evict()
 		}
 		if w.tailBytes.Load() >= before {
-			return // all of it is still to be written
+			return // the remaining entries are not yet written
 		}
 	}
 }
 
-// sync makes everything written durable. A failure is final: see the package
-// comment.
+// sync makes everything written durable. A failure is fatal; see the package comment.
 func (w *writer) sync() error {
 	start := w.opts.Clock()
 	if start.Sub(w.lastNote) >= w.opts.PromiseDelay {
@@ -296,8 +295,8 @@ func (w *writer) sync() error {
 	return nil
 }
 
-// note says in the segment's header page how far it is synced, so that even the
-// last batch is promised by something.
+// syncMarker writes and syncs a sync marker, so that even the last batch, which no later record covers, is known to be
+// synced.
 func (w *writer) note() error {
 	if err := w.writeNote(w.opts.Clock()); err != nil {
 		return err
@@ -309,8 +308,8 @@ func (w *writer) note() error {
 	return nil
 }
 
-// writeNote writes a note without a sync of its own. There is never more than one
-// that is not synced, so that the other one is whole.
+// writeMarker writes a sync marker without syncing it. At most one marker is unsynced at any time, so the other one is
+// always intact.
 func (w *writer) writeNote(now time.Time) error {
 	w.header.notedOffset, w.header.notedSerial = w.synced, w.next
 	if w.header.status != statusClosed {
@@ -320,7 +319,7 @@ func (w *writer) writeNote(now time.Time) error {
 	return writeNote(w.seg.file, w.header)
 }
 
-// openStatus returns what the header of a segment says that is written.
+// openStatus returns the header status for the active segment.
 func (w *writer) openStatus() segmentStatus {
 	if w.doubtful.Load() {
 		return statusDoubtful
@@ -340,7 +339,7 @@ func writeNote(f vfs.File, h *segmentHeader) error {
 	return nil
 }
 
-// roll goes on in a new segment.
+// roll switches to a new segment.
 func (w *writer) roll() error {
 	if w.synced < w.end {
 		if err := w.sync(); err != nil {
@@ -348,7 +347,7 @@ func (w *writer) roll() error {
 		}
 	}
 	next, err := w.keeper.next(w.quit)
-	// ErrClosed: the volume is full, and stays so while we are to close.
+	// The error is ErrClosed if the log is closed while the volume is full.
 	if err != nil {
 		return err
 	}
@@ -368,8 +367,7 @@ func (w *writer) roll() error {
 	return nil
 }
 
-// begin writes the header and the checkpoint of a segment into a file that is all
-// zeros, and gives the file its name.
+// startSegment writes a segment's header and checkpoint to a zeroed file, then renames the file to its final name.
 func (w *writer) begin(next *preparedFile, h *segmentHeader) error {
 	w.header, w.seed = h, seed(h.salt, h.segment)
 	w.chain.sum, w.end, w.synced, w.buf = w.seed, recordsStart, recordsStart, w.buf[:0]
@@ -399,7 +397,7 @@ func (w *writer) begin(next *preparedFile, h *segmentHeader) error {
 	w.end = h.checkpointEnd
 	w.synced, w.next = w.end, w.serial
 	w.buf = w.buf[:0]
-	w.noted = true // the checkpoint is promised by checkpointEnd
+	w.noted = true // checkpointEnd shows that the checkpoint is synced
 	w.seg = &segment{number: h.segment, file: next.file, bytes: max(next.bytes, w.end)}
 	w.segments.add(w.seg)
 	w.newest.Store(uint32(w.seg.number))

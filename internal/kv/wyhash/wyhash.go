@@ -1,5 +1,5 @@
-// Package wyhash is the hash function of the keyspace. All replicas of a partition must compute
-// the same, for ever: it decides the order of scans and of large collections.
+// Package wyhash implements the hash function of the keyspace. Its output must never change and must be the same on all
+// replicas, because it determines the order of scans and of large collections.
 package wyhash
 
 import (
@@ -15,13 +15,13 @@ const (
 	K3 = 0x589965cc75374cc3
 )
 
-// Mix folds the product of two numbers.
+// Mix returns the XOR of the two halves of the 128-bit product of a and b.
 func Mix(a, b uint64) uint64 {
 	hi, lo := bits.Mul64(a, b)
 	return hi ^ lo
 }
 
-// Sum64 returns the hash of bytes. Who does not know the seed cannot make others with the same.
+// Sum64 returns the hash of b. Collisions cannot be crafted without knowing the seed.
 func Sum64(b []byte, seed uint64) uint64 {
 	n := len(b)
 	seed ^= Mix(seed^K0, K1)

@@ -15,27 +15,24 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// recorders is how many recorders the connections share: one for all would be a
-// lock to queue at, one each a lot of memory.
+// recorderShards is the number of recorders that connections share. A single one would be a contended lock, and one per
+// connection would use too much memory.
 const recorders = 8
 
-// fillPersist is for how long a key is tried to be filled in.
+// fillRetryTimeout is how long Fill retries a write.
 const fillPersist = 30 * time.Second
 
-// Fill writes every key once, with as many connections as the measurement has, so
-// that reads find something. A write that failed, or whose outcome is unknown, goes
-// again: it writes no other value than the first time. Fill gives up when a key could
-// not be written for half a minute.
+// Fill writes every key once, so that later reads find values. Writes that fail or have an unknown outcome are retried
+// with the same value. Fill gives up if a key cannot be written for 30 seconds.
 func Fill(ctx context.Context, o Options) error { return once(ctx, o, "written") }
 
-// Clean deletes every key that Fill and Run may have written, as Fill writes them. It is
-// for Redis servers.
+// Clean deletes every key that Fill and Run may have written, retrying as Fill does. It supports only Redis servers.
 func Clean(ctx context.Context, o Options) error {
 	o.erase = true
 	return once(ctx, o, "deleted")
 }
 
-// once writes to every key once. done says what has then become of it.
+// writeAllKeys writes or deletes every key once. done is the verb for error messages.
 func once(ctx context.Context, o Options, done string) error {
 	o.ReadFraction, o.Rate, o.Distribution = 0, 0, Sequential
 	o.Count, o.Duration, o.Warmup = uint64(o.Keys), 0, 0
@@ -62,8 +59,8 @@ func once(ctx context.Context, o Options, done string) error {
 	return nil
 }
 
-// Run measures. progress, if not nil, is called every second with what that second
-// brought. The end of ctx ends the measurement early, which is no error.
+// Run runs a benchmark. If progress is not nil, it is called with the results of each second. Canceling ctx ends the
+// benchmark early without an error.
 func Run(ctx context.Context, o Options, progress func(Second)) (*Result, error) {
 	if err := o.Check(); err != nil {
 		return nil, err
@@ -116,10 +113,10 @@ func Run(ctx context.Context, o Options, progress func(Second)) (*Result, error)
 	return run.result(), nil
 }
 
-// ErrUnreachable means that none of the servers can be connected to.
+// ErrUnreachable means that no server accepts a connection.
 var ErrUnreachable = errors.New("no server can be reached")
 
-// reach fails early and clearly where nothing listens.
+// checkReachable returns ErrUnreachable if no address accepts a connection.
 func reach(ctx context.Context, o *Options) error {
 	var errs []error
 	for _, a := range o.Addresses {
@@ -128,7 +125,7 @@ func reach(ctx context.Context, o *Options) error {
 			errs = append(errs, err)
 			continue
 		}
-		_ = conn.Close() // it was only a question
+		_ = conn.Close() // only a probe
 	}
 	if len(errs) == len(o.Addresses) {
 		return fmt.Errorf("%w: %w", ErrUnreachable, errors.Join(errs...))
@@ -136,7 +133,7 @@ func reach(ctx context.Context, o *Options) error {
 	return nil
 }
 
-// question connects to a server of either kind.
+// probe connects to a server, with Dial if it is set.
 func (o *Options) question(ctx context.Context, address string) (io.Closer, error) {
 	if o.Dial != nil {
 		return o.Dial(ctx, address)
@@ -144,7 +141,7 @@ func (o *Options) question(ctx context.Context, address string) (io.Closer, erro
 	return respclient.DialAs(ctx, address, o.Login)
 }
 
-// run is a measurement under way.
+// run is a benchmark in progress.
 type run struct {
 	options   Options
 	progress  func(Second)
@@ -155,10 +152,10 @@ type run struct {
 	seconds   []Second
 }
 
-// tickSlack is how far off a tick of the clock may be.
+// tickSlack is the tolerance for ticker jitter.
 const tickSlack = 100 * time.Millisecond
 
-// watch collects what every second brings until done is closed.
+// watch collects per-second results until done is closed.
 func (r *run) watch(done <-chan struct{}) {
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
@@ -172,7 +169,7 @@ func (r *run) watch(done <-chan struct{}) {
 		now := time.Since(r.began)
 		r.ended = now
 		if !over && now <= last+tickSlack {
-			continue // the warm-up: what little was counted comes with the next second
+			continue // still warming up; any samples count toward the next second
 		}
 		r.collect(last, now)
 		last = now
@@ -188,7 +185,7 @@ func (r *run) collect(from, to time.Duration) {
 		rec.tick(&both)
 	}
 	s := Second{At: to.Seconds(), Reads: uint64(both[Read].TotalCount()), Writes: uint64(both[Write].TotalCount())}
-	// The rest of a second at the end says little about a rate.
+	// A very short final interval would give a misleading rate.
 	s.PerSecond = float64(s.Reads+s.Writes) / max((to-from).Seconds(), 0.25)
 	both[Read].Merge(both[Write])
 	s.Latency = latencyOf(both[Read])
@@ -220,7 +217,7 @@ func (r *run) result() *Result {
 	for _, n := range t.failed {
 		out.Failed += n
 	}
-	for _, w := range r.workers { // they have ended
+	for _, w := range r.workers { // all workers have exited
 		out.LongestGap = max(out.LongestGap, millis(w.gap.longest.Microseconds()))
 	}
 	return out

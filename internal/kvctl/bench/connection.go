@@ -12,26 +12,25 @@ type Command struct {
 	Key, Value []byte
 }
 
-// Connection is a way to a server that is no Redis. One goroutine uses it; any may
-// call Close, also twice, which ends an Exchange under way.
+// Connection is a connection to a non-Redis server. Only one goroutine may call Exchange. Any goroutine may call Close,
+// repeatedly, which interrupts an Exchange in flight.
 type Connection interface {
-	// Exchange executes commands and calls answered for each that was answered, by
-	// its index, in order; missing is for reads of keys that are not there. After an
-	// error the connection is of no more use.
+	// Exchange executes commands and calls answered with the index of each reply, in order. missing is true for a read
+	// of a nonexistent key. After an error the connection is unusable.
 	Exchange(deadline time.Time, commands []Command, answered func(i int, missing bool)) error
 	Close() error
 }
 
-// Dial connects to a server that is no Redis.
+// Dial connects to a non-Redis server.
 type Dial func(ctx context.Context, address string) (Connection, error)
 
-// foreign is what a worker needs where the server is no Redis.
+// customClient is a worker's state for a non-Redis server.
 type foreign struct {
-	conn     Connection // nil if there is none
-	commands []Command  // of the turn under way
+	conn     Connection // nil while disconnected
+	commands []Command  // the current batch
 }
 
-// turnForeign is turn with a server that is no Redis.
+// runCustomBatch is runBatch for a non-Redis server.
 func (w *worker) turnForeign(ctx context.Context) bool {
 	f := &w.foreign
 	f.commands, w.outcomes = f.commands[:0], w.outcomes[:0]
@@ -50,7 +49,7 @@ func (w *worker) turnForeign(ctx context.Context) bool {
 	if err != nil {
 		f.drop()
 		if ctx.Err() != nil {
-			return true // the end: what was not answered does not count
+			return true // the run is over; unanswered commands do not count
 		}
 		for i := answered; i < len(w.outcomes); i++ {
 			w.outcomes[i].err = err
@@ -68,7 +67,7 @@ func (w *worker) exchangeForeign(ctx context.Context, done *int) error {
 		}
 		w.foreign.conn = conn
 	}
-	// The end of the measurement ends the wait for an answer, too.
+	// Stop waiting for replies when the run ends.
 	conn := w.foreign.conn
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer stop()
@@ -81,7 +80,7 @@ func (w *worker) exchangeForeign(ctx context.Context, done *int) error {
 
 func (f *foreign) drop() {
 	if f.conn != nil {
-		_ = f.conn.Close() // of no more use
+		_ = f.conn.Close() // already unusable
 		f.conn = nil
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// table is a store that is no Redis.
+// fakeStore is an in-memory non-Redis store.
 type table struct {
 	mu     sync.Mutex
 	values map[string]string
@@ -99,7 +99,7 @@ func TestAGapLastsFromAnswerToAnswer(t *testing.T) {
 	g := gap{from: 10}
 	g.until(12)
 	g.until(19)
-	g.until(18) // of another server, noted later
+	g.until(18) // from another server, recorded out of order
 	g.until(20)
 	require.Equal(t, gap{from: 20, longest: 7}, g)
 }

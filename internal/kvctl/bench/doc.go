@@ -1,29 +1,22 @@
-// Package bench measures a Redis server, or several that serve the same keys: how
-// many commands a second, and how long each took.
+// Package bench measures the throughput and latency of a Redis server, or of several servers that serve the same keys.
 //
 // # Closed loop and open loop
 //
-// In a closed loop every connection sends its next commands when the last ones are
-// answered: it finds the throughput, but a server that stalls is asked less
-// meanwhile, and the stall counts once. In an open loop (Options.Rate) commands
-// become due by a schedule, whatever the server does, and their time counts from
-// when they were due: a command that had to wait for its connection is as late as
-// its user would see it. That is what latencies must be measured with (the other is
-// known as coordinated omission: G. Tene, "How NOT to Measure Latency").
+// In a closed loop, each connection sends its next commands when the previous ones are answered. This finds the maximum
+// throughput, but a stalled server receives fewer requests and the stall is counted only once, which is known as
+// coordinated omission (G. Tene, "How NOT to Measure Latency"). In an open loop (Options.Rate), commands are scheduled
+// regardless of the server, and latency is measured from the scheduled time, so it includes queueing delay as a user
+// would see it. Use an open loop to measure latency.
 //
 // # Cluster mode
 //
-// A connection of Options is then a client of Redis Cluster: it asks once who serves
-// which slots (CLUSTER SLOTS), keeps a connection to each server, and sends every
-// command to that of its key. MOVED sends a command on, and is remembered; after a
-// broken connection the cluster is asked again. The commands of a pipeline that go to
-// different servers are under way at the same time.
+// In cluster mode, each connection in Options is a Redis Cluster client. It uses the slot map from CLUSTER SLOTS, keeps
+// a connection to each server, and routes every command by its key. MOVED redirects the command and updates the map,
+// and a broken connection refreshes the map. The commands of a pipeline are sent to their servers concurrently.
 //
-// # What is counted
+// # Measurements
 //
-// Times of commands that were answered without an error, in a histogram with three
-// significant digits from a microsecond to a minute. Failed ones are counted apart,
-// by the first word of their error. A command that was sent on counts once, with the
-// time until its last answer. Commands of a pipeline are each counted with
-// the time of their own answer.
+// Latencies of successful commands are recorded in a histogram with three significant digits, from a microsecond to a
+// minute. Failures are counted separately, by error prefix. A redirected command counts once, with the time until its
+// final reply. Each command of a pipeline is timed to its own reply.
 package bench

@@ -7,18 +7,17 @@ import (
 	"sync/atomic"
 )
 
-// chooser chooses the keys of one connection.
+// keyChooser chooses the keys of one connection.
 type chooser struct {
 	random *rand.Rand
 	keys   uint64
 	prefix string
-	next   *atomic.Uint64 // of Sequential, shared by all connections
+	next   *atomic.Uint64 // counter for Sequential, shared by all connections
 	zipf   *zipf          // nil for the other distributions
 	way    Distribution
 }
 
-// newChooser returns the chooser of connection i. z takes time to make and is shared
-// like next.
+// newKeyChooser returns the chooser for connection i. All connections share next and z, which is expensive to build.
 func newChooser(o *Options, z *zipf, next *atomic.Uint64, i int) *chooser {
 	return &chooser{
 		random: rand.New(rand.NewPCG(o.Seed, uint64(i)+1)),
@@ -26,22 +25,20 @@ func newChooser(o *Options, z *zipf, next *atomic.Uint64, i int) *chooser {
 	}
 }
 
-// number returns the number of the next key, from 0 on.
+// number returns the zero-based index of the next key.
 func (c *chooser) number() uint64 {
 	switch c.way {
 	case Sequential:
 		return (c.next.Add(1) - 1) % c.keys
 	case Zipf:
-		// Neighbouring ranks should not be neighbouring keys: the often used ones
-		// are spread over all of them.
+		// Hash the rank to spread the hot keys over the key space.
 		return scatter(c.zipf.rank(c.random.Float64())) % c.keys
 	default:
 		return c.random.Uint64N(c.keys)
 	}
 }
 
-// appendKey appends the name of key number n. Names have one length, so that they
-// cost the same.
+// appendKey appends the name of key n. Names are padded to a fixed length, so that all keys cost the same.
 func (c *chooser) appendKey(dst []byte, n uint64) []byte {
 	dst = append(dst, c.prefix...)
 	const digits = 12
@@ -59,16 +56,15 @@ func scatter(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// zipf draws ranks from 0 on, rank r with a probability proportional to
-// 1/(r+1)^theta (J. Gray et al., "Quickly Generating Billion-Record Synthetic
-// Databases", SIGMOD 1994, section 3.2). It never changes once it is made.
+// zipf draws zero-based ranks, rank r with a probability proportional to 1/(r+1)^theta (J. Gray et al., "Quickly
+// Generating Billion-Record Synthetic Databases", SIGMOD 1994, section 3.2). It is immutable.
 type zipf struct {
 	n                 uint64
 	theta, alpha, eta float64
 	zetaN, half       float64
 }
 
-// newZipf takes time in proportion to n.
+// newZipf takes O(n) time.
 func newZipf(n uint64, theta float64) *zipf {
 	z := &zipf{n: n, theta: theta, alpha: 1 / (1 - theta), half: math.Pow(0.5, theta)}
 	for i := uint64(1); i <= n; i++ {
@@ -79,7 +75,7 @@ func newZipf(n uint64, theta float64) *zipf {
 	return z
 }
 
-// rank turns a number from 0 to below 1 into a rank below n.
+// rank maps u in [0, 1) to a rank in [0, n).
 func (z *zipf) rank(u float64) uint64 {
 	at := u * z.zetaN
 	switch {

@@ -11,13 +11,13 @@ import (
 type link struct {
 	*respcluster.Link
 
-	// Of the turn under way:
+	// State of the current batch.
 
-	out  []byte // the commands
-	sent []int  // which outcomes they are
+	out  []byte // encoded commands
+	sent []int  // their indexes in worker.outcomes
 }
 
-// exchange sends the commands and calls take for each answer.
+// exchange sends the commands and calls take for each reply.
 func (l *link) exchange(ctx context.Context, timeout time.Duration, take func()) error {
 	return l.Exchange(ctx, timeout, l.out, len(l.sent), take)
 }

@@ -10,79 +10,71 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// Distribution says how often each key is used.
+// Distribution determines how often each key is chosen.
 type Distribution string
 
 // The distributions.
 const (
-	Uniform    Distribution = "uniform"    // every key as often as any other
-	Zipf       Distribution = "zipf"       // few keys often, many rarely: rank r by 1/r^Skew
-	Sequential Distribution = "sequential" // one after the other
+	Uniform    Distribution = "uniform"    // all keys equally often
+	Zipf       Distribution = "zipf"       // rank r in proportion to 1/r^Skew
+	Sequential Distribution = "sequential" // in order
 )
 
-// Options say what to measure. All fields are needed but where a zero value has a
-// meaning.
+// Options configures a benchmark. A field is required unless its zero value is documented.
 type Options struct {
-	// Addresses are host:port; connections are spread over them in turn. One that is
-	// lost is made again to the next address.
+	// Addresses lists the servers as host:port. Connections are assigned round-robin, and a lost connection moves to
+	// the next address.
 	Addresses []string `json:"addresses"`
-	// ClusterMode makes every connection a client of Redis Cluster, with a
-	// connection to each server that it needs: a command goes to the server of its
-	// key's slot, and on to where MOVED says. Addresses are then those that are asked
-	// who serves what.
+	// ClusterMode makes every connection a Redis Cluster client, which routes commands by slot, connects to servers as
+	// needed and follows MOVED. Addresses are then used only to fetch the slot map.
 	ClusterMode bool `json:"clusterMode"`
-	// Reach says where a server that the cluster names can be reached from here, if
-	// that is elsewhere.
+	// Reach maps the addresses that the cluster advertises to the addresses to dial, where they differ.
 	Reach map[string]string `json:"reach,omitempty"`
-	// Login is who connections to Redis log in as, if anybody.
+	// Login holds the credentials for Redis connections, if any.
 	Login respclient.Login `json:"-"`
-	// Dial connects to servers that are no Redis; nil means Redis.
+	// Dial connects to non-Redis servers; nil means Redis.
 	Dial Dial `json:"-"`
-	// Connections, each with one stream of commands, and Pipeline, the most
-	// commands that a connection has under way.
+	// Connections is the number of concurrent clients, and Pipeline the maximum number of commands each has in flight.
 	Connections int `json:"connections"`
 	Pipeline    int `json:"pipeline"`
-	// Rate in commands a second, of all connections together, makes an open loop;
-	// 0 makes a closed one.
+	// Rate is the total number of commands per second in an open loop; 0 selects a closed loop.
 	Rate float64 `json:"rate"`
-	// Poisson makes commands of an open loop come due at random, as those of many
-	// independent users do; else they are evenly spaced.
+	// Poisson schedules the commands of an open loop at random intervals, modeling many independent users. Otherwise
+	// they are evenly spaced.
 	Poisson bool `json:"poisson"`
-	// Duration and Count end the measurement, whichever comes first; 0 means no
-	// such end. Warmup comes before both.
+	// Duration and Count limit the benchmark, which ends when either is reached; 0 means no limit. Neither includes
+	// Warmup.
 	Duration time.Duration `json:"durationNanos"`
 	Count    uint64        `json:"count"`
 	Warmup   time.Duration `json:"warmupNanos"`
 
 	Keys         int          `json:"keys"`
-	Prefix       string       `json:"prefix"` // of all keys
+	Prefix       string       `json:"prefix"` // key prefix
 	Distribution Distribution `json:"distribution"`
-	Skew         float64      `json:"skew"` // of Zipf, above 0 and below 1; 0.99 is usual
-	// MinValueBytes to MaxValueBytes is the length of values, evenly spread.
+	Skew         float64      `json:"skew"` // for Zipf, in (0, 1); typically 0.99
+	// MinValueBytes and MaxValueBytes bound the uniformly distributed value size.
 	MinValueBytes int           `json:"minValueBytes"`
 	MaxValueBytes int           `json:"maxValueBytes"`
-	ReadFraction  float64       `json:"readFraction"` // 0 to 1: GETs; the rest are SETs
+	ReadFraction  float64       `json:"readFraction"` // fraction of GETs, 0 to 1; the rest are SETs
 	Timeout       time.Duration `json:"timeoutNanos"`
 	Seed          uint64        `json:"seed"`
 
-	// TTL is the time to live that every write gives its key; 0 means forever.
+	// TTL is the time to live of written keys; 0 means no expiry.
 	TTL time.Duration `json:"ttlNanos,omitempty"`
-	// Progress, if not nil, is called every second by Fill and Clean with how many keys
-	// are done.
+	// Progress, if not nil, is called every second by Fill and Clean with the number of keys completed.
 	Progress func(keys int) `json:"-"`
 
 	// erase makes writes delete their keys.
 	erase bool
-	// persist is for how long a command goes again that failed for what passes, as
-	// in an election; 0 records the failure. One that failed for so long ends the run,
-	// which must have a Count. The commands must do no harm if they are executed twice.
+	// retryTimeout is how long a command is retried after transient errors, such as during an election; 0 disables
+	// retries. A command that still fails ends the run, which must have a Count. The commands must be idempotent.
 	persist time.Duration
 }
 
-// maxValueBytes bounds values.
+// maxValueBytes is the largest allowed value size.
 const maxValueBytes = 64 << 20
 
-// Check says what is wrong with the options.
+// Check validates the options.
 func (o *Options) Check() error {
 	if len(o.Addresses) == 0 {
 		return errors.New("at least one address is required")

@@ -93,7 +93,7 @@ func TestZipfUsesEachRankAsOftenAsItsNameSays(t *testing.T) {
 	for _, rank := range []int{0, 1} {
 		require.InEpsilon(t, draws/math.Pow(float64(rank+1), theta)/zeta, counts[rank], 0.01)
 	}
-	// The approximation of the source is within some percent for sums of ranks.
+	// The paper's approximation is accurate to a few percent for sums of ranks.
 	first, want := 0, 0.0
 	for rank := range 100 {
 		first += counts[rank]

@@ -7,7 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// The picture, in its own units: two panels, one above the other.
+// Layout of the plot, in canvas units. It has two stacked panels.
 const (
 	plotWidth, plotHeight = 1000, 840
 	panelLeft, panelWidth = 90, 860
@@ -20,22 +20,21 @@ const (
 	rateColor             = "#9aa5b1"
 )
 
-// canvas is what a result is drawn on. Colors are #rrggbb.
+// canvas is a drawing surface. Colors are #rrggbb.
 type canvas interface {
-	// rect fills a rectangle; what it stands for is shown to who points at it, where
-	// the form of the picture can do that.
+	// rect fills a rectangle. The tooltip is shown if the output format supports it.
 	rect(x, y, width, height float64, color string, opacity float64, standsFor string)
-	// line is upright or level, and one unit wide.
+	// line draws a vertical or horizontal line, one unit wide.
 	line(x1, y1, x2, y2 float64, color string)
-	// curve joins the spots, two units wide.
+	// curve draws a polyline, two units wide.
 	curve(spots []spot, color string)
-	// text stands on y; x is its start, middle or end.
+	// text draws text with its baseline at y, aligned to x by anchor.
 	text(x, y float64, size int, anchor anchor, color, text string)
 }
 
 type spot struct{ x, y float64 }
 
-// anchor says which part of a text is where it is put: the words of SVG.
+// anchor is the horizontal alignment of text, as in SVG's text-anchor.
 type anchor string
 
 const (
@@ -53,7 +52,7 @@ func (r *Result) draw(c canvas, title string) {
 	r.drawTimeline(c)
 }
 
-// describe says in a line what was measured.
+// describe returns a one-line summary of the benchmark.
 func (r *Result) describe() string {
 	o := &r.Options
 	loop := "closed loop"
@@ -83,7 +82,7 @@ func (s scale) y(v float64) float64 {
 	return s.top + panelHeight*(1-(v-low)/(high-low))
 }
 
-// latencyScale is logarithmic, from and to powers of ten around the values.
+// latencyScale returns a logarithmic scale between the powers of ten that enclose the values.
 func latencyScale(top float64, values []float64) scale {
 	low, high := math.Inf(1), 0.0
 	for _, v := range values {
@@ -109,8 +108,7 @@ func (s scale) drawAxis(c canvas) {
 	}
 }
 
-// percentileX places a percentile by how many nines it has: each takes as much room
-// as the one before.
+// percentileX returns the x coordinate of a percentile, on an axis where each additional nine takes equal width.
 func percentileX(percent, nines float64) float64 {
 	rest := max(100-percent, math.Pow(10, 2-nines)) / 100
 	return panelLeft + panelWidth*min(-math.Log10(rest)/nines, 1)

@@ -16,10 +16,10 @@ import (
 	"golang.org/x/image/vector"
 )
 
-// pixels is how many pixels of a PNG a unit of the picture has.
+// pixelsPerUnit is the number of PNG pixels per canvas unit.
 const pixels = 2
 
-// WritePNG draws the result as a picture for documents and chats.
+// WritePNG plots the result as a PNG image.
 func (r *Result) WritePNG(w io.Writer, title string) error {
 	c, err := newRaster()
 	if err != nil {
@@ -29,7 +29,7 @@ func (r *Result) WritePNG(w io.Writer, title string) error {
 	return png.Encode(w, c.image)
 }
 
-// raster is a canvas of pixels.
+// raster is a canvas backed by a bitmap.
 type raster struct {
 	image *image.RGBA
 	font  *opentype.Font
@@ -47,11 +47,11 @@ func newRaster() (*raster, error) {
 	}, nil
 }
 
-// paint is a color (#rrggbb) of an opacity.
+// paint returns a uniform image of the given color (#rrggbb) and opacity.
 func paint(hex string, opacity float64) *image.Uniform {
 	c := color.NRGBA{A: uint8(math.Round(255 * opacity))}
 	if _, err := fmt.Sscanf(hex, "#%02x%02x%02x", &c.R, &c.G, &c.B); err != nil {
-		panic(err) // they are all written in this package
+		panic(err) // all colors are constants of this package
 	}
 	return image.NewUniform(c)
 }
@@ -67,10 +67,10 @@ func (c *raster) line(x1, y1, x2, y2 float64, color string) {
 	c.rect(min(x1, x2)-0.5, min(y1, y2)-0.5, math.Abs(x2-x1)+1, math.Abs(y2-y1)+1, color, 1, "")
 }
 
-// curve fills a rectangle for each stretch and an octagon at each spot. All turn the
-// same way, so that where they overlap is filled too.
+// curve fills a rectangle for each segment and an octagon at each point. All have the same winding order, so that
+// overlaps are filled too.
 func (c *raster) curve(spots []spot, color string) {
-	const half = pixels // of the width
+	const half = pixels // half the line width
 	shape := vector.NewRasterizer(c.image.Rect.Dx(), c.image.Rect.Dy())
 	fill := func(corners ...spot) {
 		for i, p := range corners {
@@ -120,7 +120,7 @@ func (c *raster) face(size int) font.Face {
 	if c.faces[size] == nil {
 		face, err := opentype.NewFace(c.font, &opentype.FaceOptions{Size: float64(size), DPI: 72 * pixels, Hinting: font.HintingNone})
 		if err != nil {
-			panic(err) // it fails for no size at all
+			panic(err) // cannot fail for any size
 		}
 		c.faces[size] = face
 	}

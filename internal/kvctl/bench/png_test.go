@@ -8,8 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// painted is the smallest area, in units, that holds all pixels of a canvas that are
-// not transparent.
+// painted returns the bounding box, in canvas units, of all non-transparent pixels.
 func painted(c *raster) (left, top, right, bottom float64) {
 	var area image.Rectangle
 	for y := range c.image.Rect.Dy() {

@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// Kind is what a command did.
+// Kind is the type of a command.
 type Kind int
 
 // The kinds.
@@ -19,19 +19,19 @@ const (
 	kinds
 )
 
-// newHistogram holds a microsecond to a minute with three significant digits.
+// newHistogram returns a histogram from a microsecond to a minute with three significant digits.
 func newHistogram() *hdr.Histogram { return hdr.New(1, time.Minute.Microseconds(), 3) }
 
-// recorder collects the results of some connections.
+// recorder collects the results of a subset of the connections.
 type recorder struct {
 	mu     sync.Mutex
 	total  [kinds]*hdr.Histogram // microseconds; guarded by mu
-	second [kinds]*hdr.Histogram // since the last tick of the clock; guarded by mu
-	missed uint64                // reads of keys that are not there; guarded by mu
-	moved  uint64                // times that a command was sent on; guarded by mu
-	failed map[string]uint64     // by the first word of the error; guarded by mu
+	second [kinds]*hdr.Histogram // since the last tick; guarded by mu
+	missed uint64                // reads of nonexistent keys; guarded by mu
+	moved  uint64                // redirects followed; guarded by mu
+	failed map[string]uint64     // by error prefix; guarded by mu
 	sample map[string]string     // an example of each; guarded by mu
-	from   time.Duration         // what was due earlier is warm-up
+	from   time.Duration         // commands due before this time are warm-up
 }
 
 func newRecorder(warmup time.Duration) *recorder {
@@ -42,16 +42,16 @@ func newRecorder(warmup time.Duration) *recorder {
 	return r
 }
 
-// outcome is what became of one command.
+// outcome is the result of one command.
 type outcome struct {
 	kind     Kind
 	due, end time.Duration // since the start
 	missing  bool
-	moved    int // how often it was sent on
+	moved    int // number of redirects
 	err      error
 
-	// Until it has its answer: where to send the command next, the slot of its key in
-	// cluster mode, and its bytes among those of the turn.
+	// While the command is pending: the server to send it to, its slot in cluster mode, and its byte range in
+	// worker.commands.
 	server   string
 	slot     int
 	from, to int
@@ -80,14 +80,14 @@ func (r *recorder) record(outcomes []outcome) {
 		if o.missing {
 			r.missed++
 		}
-		// What took longer than the histogram can say counts as its end.
+		// Clamp the latency to the histogram's range.
 		micros := min(max((o.end-o.due).Microseconds(), 1), r.total[o.kind].HighestTrackableValue())
 		_ = r.total[o.kind].RecordValue(micros) // in range
 		_ = r.second[o.kind].RecordValue(micros)
 	}
 }
 
-// tick moves what came since the last tick into into.
+// tick merges the samples since the last tick into into and resets them.
 func (r *recorder) tick(into *[kinds]*hdr.Histogram) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -97,7 +97,7 @@ func (r *recorder) tick(into *[kinds]*hdr.Histogram) {
 	}
 }
 
-// add adds everything to the result.
+// add adds the recorder's results to the totals.
 func (r *recorder) add(to *totals) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

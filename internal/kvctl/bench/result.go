@@ -6,23 +6,21 @@ import (
 	hdr "github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Result is what a measurement found. It prints as JSON.
+// Result is the result of a benchmark. It can be encoded as JSON.
 type Result struct {
 	Options    Options   `json:"options"`
 	Started    time.Time `json:"started"`
 	Seconds    float64   `json:"seconds"`
-	Operations uint64    `json:"operations"` // answered without an error
+	Operations uint64    `json:"operations"` // successful operations
 	PerSecond  float64   `json:"perSecond"`
 	Failed     uint64    `json:"failed"`
-	// Errors are the failed ones by the first word of their error, with an example
-	// of each.
+	// Errors counts failures by error prefix, and ErrorSamples has an example of each.
 	Errors       map[string]uint64 `json:"errors,omitempty"`
 	ErrorSamples map[string]string `json:"errorSamples,omitempty"`
-	Missing      uint64            `json:"missing"`    // reads of keys that were not there
-	Redirected   uint64            `json:"redirected"` // times that a command was sent on by MOVED; only in cluster mode
-	// LongestGap is the longest time in milliseconds that any connection was without
-	// an answer, errors not counted as answers: in a closed loop, how long somebody
-	// was cut off.
+	Missing      uint64            `json:"missing"`    // reads of nonexistent keys
+	Redirected   uint64            `json:"redirected"` // MOVED redirects followed in cluster mode
+	// LongestGap is the longest time in milliseconds that any connection went without a successful reply. In a closed
+	// loop this is the longest outage that a client saw.
 	LongestGap float64    `json:"longestGapMillis"`
 	Reads      KindResult `json:"reads"`
 	Writes     KindResult `json:"writes"`
@@ -33,13 +31,12 @@ type Result struct {
 type KindResult struct {
 	Count   uint64  `json:"count"`
 	Latency Latency `json:"latency"`
-	// Percentiles are the points of the distribution's curve; Histogram is its
-	// buckets, empty ones left out.
+	// Percentiles are points of the cumulative distribution, and Histogram lists the non-empty buckets.
 	Percentiles []Percentile `json:"percentiles,omitempty"`
 	Histogram   []Bucket     `json:"histogram,omitempty"`
 }
 
-// Latency is the distribution of times, in milliseconds.
+// Latency summarizes a latency distribution, in milliseconds.
 type Latency struct {
 	Mean float64 `json:"mean"`
 	P50  float64 `json:"p50"`
@@ -49,20 +46,20 @@ type Latency struct {
 	Max  float64 `json:"max"`
 }
 
-// Percentile says that this part of the operations (0 to 100) took no longer.
+// Percentile states that Percent (0 to 100) of the operations took at most Millis.
 type Percentile struct {
 	Percent float64 `json:"percent"`
 	Millis  float64 `json:"millis"`
 }
 
-// Bucket is the operations that took from From to To milliseconds.
+// Bucket counts the operations that took between From and To milliseconds.
 type Bucket struct {
 	From  float64 `json:"from"`
 	To    float64 `json:"to"`
 	Count uint64  `json:"count"`
 }
 
-// Second is what one second brought.
+// Second holds the results of a one-second interval.
 type Second struct {
 	At        float64 `json:"at"` // its end, in seconds since the start
 	Reads     uint64  `json:"reads"`

@@ -14,12 +14,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
 )
 
-// ringOf is a small Redis Cluster: each server has some of 64 equal runs of slots.
+// fakeCluster is a minimal Redis Cluster whose servers own 64 equal slot ranges between them.
 type ringOf struct {
 	servers []*server
-	owner   [64]atomic.Int32 // of each run
-	hidden  bool             // the map names servers by names that only Reach knows
-	asked   atomic.Int32     // how often the map was
+	owner   [64]atomic.Int32 // by slot range
+	hidden  bool             // advertise addresses that only Reach can resolve
+	asked   atomic.Int32     // number of slot map requests
 }
 
 func serveCluster(t *testing.T, n int) *ringOf {
@@ -63,7 +63,7 @@ func (c *ringOf) route(self int, words []string) string {
 	return ""
 }
 
-// options ask the first server alone.
+// options returns options with only the first server as a seed.
 func (c *ringOf) options() Options {
 	o := options(c.servers[0])
 	o.ClusterMode, o.Pipeline = true, 16
@@ -101,7 +101,7 @@ func TestACommandIsSentOnToWhereItsSlotHasMoved(t *testing.T) {
 	c := serveCluster(t, 3)
 	o := c.options()
 	c.servers[1].before = func(n int) string {
-		if n == 100 { // every run of slots comes to the third server
+		if n == 100 { // move every slot range to the third server
 			for run := range c.owner {
 				c.owner[run].Store(2)
 			}

@@ -5,13 +5,12 @@ import (
 	"time"
 )
 
-// schedule says when the commands of one connection are due. All times are since
-// the start.
+// schedule determines when the commands of one connection are due. Times are relative to the start of the run.
 type schedule struct {
-	gap     time.Duration // between two commands; 0 is the closed loop
+	gap     time.Duration // interval between commands; 0 in a closed loop
 	next    time.Duration
 	random  *rand.Rand // nil for even gaps
-	perTurn int        // the most commands at once
+	perTurn int        // maximum commands per batch
 }
 
 // newSchedule returns the schedule of connection i.
@@ -22,7 +21,7 @@ func newSchedule(o *Options, i int) *schedule {
 	}
 	s.gap = time.Duration(float64(o.Connections) / o.Rate * float64(time.Second))
 	s.gap = max(s.gap, 1)
-	// The connections take turns: together they are as even as one would be.
+	// Stagger the connections, so that their combined commands are evenly spaced.
 	s.next = s.gap * time.Duration(i) / time.Duration(o.Connections)
 	if o.Poisson {
 		s.random = rand.New(rand.NewPCG(o.Seed, uint64(i)<<32))
@@ -35,12 +34,11 @@ func (s *schedule) exponential() time.Duration {
 	return max(time.Duration(s.random.ExpFloat64()*float64(s.gap)), 1)
 }
 
-// open tells whether there is a schedule at all.
+// isOpenLoop reports whether commands follow a fixed rate.
 func (s *schedule) open() bool { return s.gap > 0 }
 
-// take appends when each of the commands to be sent now was due: all that are due
-// and have not been taken, up to the pipeline; in a closed loop a whole pipeline,
-// due now.
+// take appends the due times of the commands to send now, up to one pipeline. A closed loop always gets a full
+// pipeline, due now.
 func (s *schedule) take(now time.Duration, due []time.Duration) []time.Duration {
 	for len(due) < s.perTurn {
 		if !s.open() {

@@ -6,16 +6,15 @@ import (
 	"io"
 )
 
-// Order is what a program that measures for another one is told.
+// Order is a request to a benchmark subprocess.
 type Order struct {
 	Options Options `json:"options"`
-	// Fill writes every key first. Without a duration and a count that is all.
+	// Fill writes every key first. If Options has neither a duration nor a count, nothing else runs.
 	Fill bool `json:"fill,omitempty"`
 }
 
-// Serve is the whole of a program that measures in a process of its own, so that
-// clients of one store cost what those of another do: it reads an Order as JSON,
-// carries it out, and writes the Result as JSON. dial is Options.Dial.
+// Serve implements a benchmark subprocess. It reads an Order as JSON, runs it with dial as Options.Dial, and writes the
+// Result as JSON. Running each store's clients in a separate process keeps their overhead comparable.
 func Serve(ctx context.Context, in io.Reader, out io.Writer, dial Dial) error {
 	var o Order
 	if err := json.NewDecoder(in).Decode(&o); err != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// server is a small Redis that counts, and can be made to misbehave.
+// server is a minimal Redis server that counts commands and supports fault injection.
 type server struct {
 	listener net.Listener
 
@@ -24,12 +24,12 @@ type server struct {
 	values   map[string]string
 	commands map[string]int
 	options  []string // what followed the value in the last SET
-	// before is called for each command with their number so far; what it returns
-	// is the answer unless it is empty. hangUp drops the connection.
+	// before is called with the running count before each command. A non-empty result replaces the reply, and hangUp
+	// closes the connection.
 	before func(n int) string
 	n      int
-	// route, if not nil, makes it one of a cluster: it returns the answer to a command
-	// that is not its own to execute, or nothing.
+	// route, if not nil, makes the server a cluster member. It returns the reply for a command that the server does not
+	// execute itself, or "".
 	route func(words []string) string
 }
 
@@ -220,7 +220,7 @@ func TestFillGivesUpOnAServerThatStaysAway(t *testing.T) {
 func stall(s *server, length time.Duration) {
 	s.before = func(n int) string {
 		if n == 100 {
-			time.Sleep(length) // with the lock held: nobody is served
+			time.Sleep(length) // the lock is held, so all clients stall
 		}
 		return ""
 	}
@@ -253,10 +253,9 @@ func TestAnOpenLoopCountsTheWaitOfThoseWhoCouldNotBeServed(t *testing.T) {
 	r, err := Run(t.Context(), o, nil)
 	require.NoError(t, err)
 	require.EqualValues(t, 1000, r.Operations)
-	// Of the 500 that became due meanwhile, all but those of the last 100 ms waited
-	// longer than that.
+	// Of the 500 commands due during the stall, all but those of the last 100 ms waited longer than 100 ms.
 	require.GreaterOrEqual(t, late(r), uint64(380))
-	// In the closed loop it is one for each connection, and what a busy machine adds.
+	// A closed loop sees one slow command per connection, plus noise on a busy machine.
 	require.Less(t, late(closedResult), late(r)/2, "the others were never asked for")
 	require.GreaterOrEqual(t, max(r.Reads.Latency.Max, r.Writes.Latency.Max), 490.0)
 }

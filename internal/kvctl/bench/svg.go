@@ -2,14 +2,14 @@ package bench
 
 import "github.com/ringkv/ringkv/internal/kvctl/svg"
 
-// SVG draws the result as a picture for browsers.
+// SVG plots the result as an SVG image.
 func (r *Result) SVG(title string) string {
 	s := drawing{svg.New(plotWidth, plotHeight)}
 	r.draw(s, title)
 	return s.String()
 }
 
-// drawing is a canvas for browsers.
+// drawing is a canvas backed by an SVG document.
 type drawing struct{ *svg.Drawing }
 
 func (d drawing) rect(x, y, width, height float64, color string, opacity float64, standsFor string) {

@@ -13,8 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// WriteText writes the result for people: the figures, and the distribution of the
-// times as a histogram.
+// WriteText writes a human-readable summary and latency histograms.
 func (r *Result) WriteText(w io.Writer) error {
 	fmt.Fprintf(w, "%s operations in %s: %s per second\n", units.Count(r.Operations), seconds(r.Seconds), units.Count(int64(math.Round(r.PerSecond))))
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
@@ -43,7 +42,7 @@ func (r *Result) WriteText(w io.Writer) error {
 	return nil
 }
 
-// namedKind is a kind that has results.
+// namedKind is a KindResult with its label.
 type namedKind struct {
 	name   string
 	result *KindResult
@@ -64,8 +63,7 @@ func ms(millis float64) string {
 	return units.Duration(time.Duration(millis * float64(time.Millisecond)))
 }
 
-// writeHistogram writes a line for each doubling of the time, and how much of all
-// took no longer.
+// writeHistogram writes one line per power-of-two latency bucket, with the cumulative percentage.
 func (k *KindResult) writeHistogram(w io.Writer) {
 	const width = 50
 	type line struct {

@@ -18,41 +18,40 @@ import (
 // server. It is used by one goroutine.
 type worker struct {
 	options  *Options
-	home     int                 // whose turn it is of the addresses, modulo their number
-	address  string              // of the server outside of cluster mode
+	home     int                 // index into Addresses, modulo its length
+	address  string              // the current server, unless in cluster mode
 	routes   *respcluster.Routes // nil outside of cluster mode
 	keys     *chooser
 	schedule *schedule
 	recorder *recorder
 	began    time.Time
-	left     *atomic.Int64 // commands that may still be sent and count, of all workers; nil for no bound
+	left     *atomic.Int64 // commands left to send, shared by all workers; nil if unlimited
 	values   []byte        // random bytes to take values from
 
 	links   map[string]*link // by server
-	foreign foreign          // instead of links where the server is no Redis
-	lost    int              // turns that broke, one after the other
+	foreign foreign          // replaces links for non-Redis servers
+	lost    int              // consecutive batches with a connection failure
 	gap     gap
 
-	// Of the turn under way:
+	// State of the current batch.
 
 	key      []byte
 	commands []byte
 	due      []time.Duration
 	outcomes []outcome
-	busy     []*link // that have something to send
+	busy     []*link // links with commands to send
 }
 
-// gap is the longest time without an answer.
+// gap tracks the longest interval without a successful reply.
 type gap struct{ from, longest time.Duration }
 
-// until notes an answer, or the end.
+// observe records a reply or the end of the run.
 func (g *gap) until(at time.Duration) {
 	g.longest = max(g.longest, at-g.from)
 	g.from = max(g.from, at)
 }
 
-// redial is the pause after a connection to each of the addresses was lost or could
-// not be made.
+// redialDelay is the delay after a connection to every address has failed.
 const redial = 50 * time.Millisecond
 
 // run sends commands until ctx ends or none are left.
@@ -83,13 +82,13 @@ func (w *worker) run(ctx context.Context) {
 	}
 }
 
-// nextAddress turns to another server.
+// nextAddress switches to the next server.
 func (w *worker) nextAddress() {
 	w.home++
 	w.address = w.options.Addresses[w.home%len(w.options.Addresses)]
 }
 
-// claim returns those commands that may still be sent. What warms up is not bounded.
+// claim returns the commands that fit in the remaining count. Warm-up commands are not counted.
 func (w *worker) claim(due []time.Duration) []time.Duration {
 	if w.left == nil {
 		return due
@@ -100,7 +99,7 @@ func (w *worker) claim(due []time.Duration) []time.Duration {
 	return due[:warm+max(min(n, n+int(after)), 0)]
 }
 
-// pause returns false if ctx ended meanwhile.
+// sleep waits for d and returns false if ctx is done first.
 func pause(ctx context.Context, d time.Duration) bool {
 	if d <= 0 {
 		return ctx.Err() == nil
@@ -115,8 +114,7 @@ func pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// turn sends what is due and records the answers. It returns false if a connection
-// broke or could not be made.
+// runBatch sends the commands that are due and records the replies. It returns false if a connection failed.
 func (w *worker) turn(ctx context.Context) bool {
 	if w.options.Dial != nil {
 		return w.turnForeign(ctx)
@@ -130,18 +128,16 @@ func (w *worker) turn(ctx context.Context) bool {
 		whole = w.send(ctx)
 	}
 	if ctx.Err() != nil && !whole {
-		return true // the end: what was not answered does not count
+		return true // the run is over; unanswered commands do not count
 	}
 	if w.options.persist > 0 && slices.ContainsFunc(w.outcomes, func(o outcome) bool { return o.err != nil }) {
-		w.left.Store(0) // the others would be tried as long, one after the other
+		w.left.Store(0) // end the run, or every remaining key would time out in turn
 	}
 	w.record()
 	return whole
 }
 
-// send sends the commands that have no answer yet to where they belong, on and on
-// where they are sent elsewhere. It returns false if a connection broke or could not be
-// made.
+// send sends the pending commands to their servers and follows redirects. It returns false if a connection failed.
 func (w *worker) send(ctx context.Context) bool {
 	whole := true
 	for (whole || ctx.Err() == nil) && w.dispatch() {
@@ -153,8 +149,7 @@ func (w *worker) send(ctx context.Context) bool {
 	return whole
 }
 
-// again makes those commands go again that failed for what passes. It returns false if
-// there are none.
+// markForRetry makes commands that failed with a transient error pending again, and reports whether there were any.
 func (w *worker) again() bool {
 	found := false
 	for i := range w.outcomes {
@@ -165,14 +160,14 @@ func (w *worker) again() bool {
 	return found
 }
 
-// passes tells whether an error may be gone in a moment: a lost connection, or an
-// election in which the command was not executed, or perhaps was.
+// isTransient reports whether err is a connection error or results from an election. The command may or may not have
+// been executed.
 func passes(err error) bool {
 	answer, answered := err.(respclient.ServerError) //nolint:errorlint // as the reply gave it, never wrapped
 	return err != nil && !answered || slices.Contains([]string{"CLUSTERDOWN", "LOADING", "UNKNOWNRESULT"}, answer.Prefix())
 }
 
-// serverOf is where a command about a key of that slot is sent first.
+// serverOf returns the first server to try for a slot.
 func (w *worker) serverOf(slot int) string {
 	if w.routes != nil {
 		return w.routes.Of(slot)
@@ -180,7 +175,7 @@ func (w *worker) serverOf(slot int) string {
 	return w.address
 }
 
-// record records the turn.
+// record records the outcomes of the current batch.
 func (w *worker) record() {
 	for i := range w.outcomes {
 		if o := &w.outcomes[i]; o.err == nil {
@@ -190,7 +185,7 @@ func (w *worker) record() {
 	w.recorder.record(w.outcomes)
 }
 
-// compose makes the commands that are due.
+// compose encodes the commands that are due.
 func (w *worker) compose() {
 	w.commands, w.outcomes = w.commands[:0], w.outcomes[:0]
 	for _, due := range w.due {
@@ -216,8 +211,7 @@ func (w *worker) compose() {
 	}
 }
 
-// appendSet appends the write of a value to the key, with the time to live if there is
-// one.
+// appendSet appends a SET command for the current key, with the TTL if one is configured.
 func (w *worker) appendSet(dst []byte) []byte {
 	if w.options.TTL == 0 {
 		dst = append(dst, "*3\r\n$3\r\nSET\r\n"...)
@@ -233,8 +227,7 @@ func (w *worker) appendSet(dst []byte) []byte {
 	return dst
 }
 
-// dispatch gives every command that has no answer yet to the link of its server. It
-// returns false if there is none.
+// dispatch assigns every pending command to the link of its server, and reports whether there were any.
 func (w *worker) dispatch() bool {
 	w.busy = w.busy[:0]
 	for i := range w.outcomes {
@@ -259,8 +252,8 @@ func (w *worker) dispatch() bool {
 	return len(w.busy) > 0
 }
 
-// exchange sends what was dispatched, to all servers at once, and takes the answers.
-// It returns false if a connection broke or could not be made.
+// exchange sends the dispatched commands to all servers concurrently and reads the replies. It returns false if a
+// connection failed.
 func (w *worker) exchange(ctx context.Context) bool {
 	if len(w.busy) == 1 {
 		return w.talk(ctx, w.busy[0])
@@ -278,8 +271,8 @@ func (w *worker) exchange(ctx context.Context) bool {
 	return !broken.Load()
 }
 
-// talk is exchange with one server: a goroutine of its own may do it, for it touches
-// only the link and the outcomes of its commands.
+// exchangeLink is exchange for one link. It touches only that link and the outcomes of its commands, so links can run
+// concurrently.
 func (w *worker) talk(ctx context.Context, l *link) bool {
 	answered := 0
 	err := l.exchange(ctx, w.options.Timeout, func() {
@@ -293,8 +286,7 @@ func (w *worker) talk(ctx context.Context, l *link) bool {
 	return err == nil
 }
 
-// take takes the answer that the link has read: the end of a command, or where it
-// must be sent instead.
+// handleReply processes the reply that l has read, which either completes or redirects the command.
 func (w *worker) take(o *outcome, l *link) {
 	if w.routes != nil && o.moved < respcluster.MaxRedirects {
 		if to, moved := w.routes.Moved(&l.Reply, l.Server); moved {
@@ -314,7 +306,7 @@ func (w *worker) value() []byte {
 	return w.values[from : from+n]
 }
 
-// randomValues returns bytes that all values can be cut from.
+// randomValues returns a random buffer from which values are sliced.
 func randomValues(o *Options) []byte {
 	values := make([]byte, o.MaxValueBytes+4096)
 	random := rand.New(rand.NewPCG(o.Seed, 0))

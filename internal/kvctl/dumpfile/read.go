@@ -36,7 +36,7 @@ func eachValue(in io.Reader, f func(line int, text []byte) error) error {
 	start, _ := buffered.Peek(3) // the decoder gets the error
 	switch {
 	case string(start) == "\xef\xbb\xbf":
-		_, _ = buffered.Discard(3) // they are buffered
+		_, _ = buffered.Discard(3) // cannot fail: the bytes are buffered
 	case bytes.HasPrefix(start, []byte("\xff\xfe")), bytes.HasPrefix(start, []byte("\xfe\xff")):
 		return errors.New("the file is UTF-16: save it as UTF-8")
 	case bytes.HasPrefix(start, []byte("\x1f\x8b")):
@@ -80,12 +80,12 @@ func notARecord(line int, reason error) error {
 	return fmt.Errorf("line %d is not a dump record: %w", line, reason)
 }
 
-// lineIndex maps offsets of what was read to line numbers.
+// lineIndex maps byte offsets in the input to line numbers.
 type lineIndex struct {
 	io.Reader
 	read     int64
-	line     int     // at the offset that was last asked for
-	newlines []int64 // offsets of the later ones
+	line     int     // line of the last offset passed to at
+	newlines []int64 // offsets of the newlines after it
 }
 
 // Read implements io.Reader.
@@ -108,7 +108,7 @@ func (l *lineIndex) at(offset int64) int {
 	return l.line
 }
 
-// partElements is how many elements a record of a collection has at most.
+// partElements is the maximum number of elements in a collection record.
 const partElements = 5000
 
 // joiner combines lines with those that continue them.
@@ -153,7 +153,7 @@ func (j *joiner) flush() error {
 		return nil
 	case r.Type == Stream:
 		return j.emit(r)
-	case r.versioned: // a node wrote it, as the last fields of a hash expired
+	case r.versioned: // dumped by a node just as the hash's last fields expired
 		return nil
 	}
 	return r.Fail(errors.New(`"elements" is missing or empty`))

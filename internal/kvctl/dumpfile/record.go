@@ -30,7 +30,7 @@ type Name struct {
 	Key       string
 }
 
-// String is the name for messages.
+// String formats the name for messages.
 func (n Name) String() string {
 	key := cmp.Or(escape.Text(n.Key), `""`)
 	switch {
@@ -45,7 +45,7 @@ func (n Name) String() string {
 // Record is a key, a part of a collection, or a function library.
 type Record struct {
 	Name Name
-	// Line is where the record starts, and Size about how many bytes it has.
+	// Line is the line on which the record starts. Size is its approximate length in bytes.
 	Line, Size int
 	// Type is empty for a string.
 	Type string
@@ -66,7 +66,7 @@ func (r *Record) Fail(err error) error { return fmt.Errorf("line %d, %s: %w", r.
 // Expired reports whether the key has expired.
 func (r *Record) Expired(now time.Time) bool { return !r.Expires.IsZero() && !r.Expires.After(now) }
 
-// line is a record as JSON.
+// line is the JSON form of a record.
 type line struct {
 	rpc.LibraryJSON
 	DB          int             `json:"db"`
@@ -237,7 +237,7 @@ func plainError(err error) error {
 // Digests maps keys and libraries to a hash of their contents.
 type Digests map[Name]Digest
 
-// Digest is equal for equal contents, however they are split into records.
+// Digest is a hash of a key's contents that does not depend on how they are split into records.
 type Digest struct {
 	sum      uint64
 	elements int
@@ -275,6 +275,6 @@ func (all Digests) Add(r *Record) {
 
 func hashOf(parts ...any) uint64 {
 	h := fnv.New64a()
-	_ = json.NewEncoder(h).Encode(parts) // they were decoded from JSON
+	_ = json.NewEncoder(h).Encode(parts) // cannot fail: the values were decoded from JSON
 	return h.Sum64()
 }

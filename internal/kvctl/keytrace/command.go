@@ -12,18 +12,16 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// ErrUnknown means that a write may have been executed or not.
+// ErrUnknown means that a write may or may not have been executed.
 var ErrUnknown = errors.New("the outcome is unknown: the write may or may not have been applied; read the key before you retry")
 
-// ErrNoNode means that no node took the command, so that it did not happen.
+// ErrNoNode means that no node accepted the command, so it was not executed.
 var ErrNoNode = errors.New("no node accepted the command")
 
-// copiesWait is how long a write waits for the copies beyond those that made it
-// acknowledged, only to tell of them.
+// replicationTimeout is how long an acknowledged write waits for the remaining replicas, only to report on them.
 const copiesWait = 5 * time.Second
 
-// Get reads the key from the first node, in the ring's order, that answers. found
-// is false if there is no such key.
+// Get reads the key from the first node in ring order that responds. found is false if the key does not exist.
 func (tr *Trace) Get(ctx context.Context) (value []byte, found bool, err error) {
 	reply, err := tr.send(ctx, false, "GET", tr.Key)
 	if err != nil {
@@ -32,8 +30,7 @@ func (tr *Trace) Get(ctx context.Context) (value []byte, found bool, err error) 
 	return reply.Text, !reply.Null, nil
 }
 
-// Put writes the key and waits a moment for every copy to have it. ttl is the time
-// to live; 0 means for ever.
+// Put writes the key and waits briefly for every replica to apply it. A ttl of 0 means no expiry.
 func (tr *Trace) Put(ctx context.Context, value string, ttl time.Duration) error {
 	words := []string{"SET", tr.Key, value}
 	if ttl > 0 {
@@ -46,10 +43,9 @@ func (tr *Trace) Put(ctx context.Context, value string, ttl time.Duration) error
 	return nil
 }
 
-// AwaitWritten waits a moment for every copy to have a write that was acknowledged.
+// AwaitWritten waits briefly for every replica to apply an acknowledged write.
 func (tr *Trace) AwaitWritten(ctx context.Context) {
-	// The leader answered after it had applied the write; its version of the key is
-	// this write's, or that of a later one.
+	// The leader applied the write before replying, so its version of the key is at least that of the write.
 	var written uint64
 	tr.await(ctx, func(c *cluster.KeyStatus) bool {
 		if c.Role == cluster.RoleLeader {
@@ -59,8 +55,8 @@ func (tr *Trace) AwaitWritten(ctx context.Context) {
 	})
 }
 
-// Del deletes the key and waits a moment for every copy to have done so. found is
-// false if there was no such key.
+// Del deletes the key and waits briefly for every replica to apply the deletion. found is false if the key did not
+// exist.
 func (tr *Trace) Del(ctx context.Context) (found bool, err error) {
 	reply, err := tr.send(ctx, true, "DEL", tr.Key)
 	if err != nil {
@@ -71,13 +67,13 @@ func (tr *Trace) Del(ctx context.Context) (found bool, err error) {
 	return found, nil
 }
 
-// await inspects the copies until all that answer are done, or for copiesWait.
+// await polls the replicas until done holds for all that respond, or until replicationTimeout.
 func (tr *Trace) await(ctx context.Context, done func(*cluster.KeyStatus) bool) {
 	deadline := time.Now().Add(copiesWait)
 	for pause := 2 * time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
 		tr.inspect(ctx)
 		all := true
-		// The leader's copy says what the others are measured by.
+		// Check the leader first, because done compares the others with it.
 		for _, leader := range []bool{true, false} {
 			for _, c := range tr.Copies {
 				if c.Status != nil && (c.Status.Role == cluster.RoleLeader) == leader && !done(c.Status) {
@@ -96,8 +92,8 @@ func (tr *Trace) await(ctx context.Context, done func(*cluster.KeyStatus) bool) 
 	}
 }
 
-// send gives the command to the first node that takes it. A write is never sent to
-// a second node after the first may have executed it.
+// send sends the command to the first node that accepts it. A write that may have been executed is never retried on
+// another node.
 func (tr *Trace) send(ctx context.Context, write bool, words ...string) (*respclient.Reply, error) {
 	var last error
 	for _, node := range tr.candidates(write) {
@@ -128,7 +124,7 @@ func (tr *Trace) send(ctx context.Context, write bool, words ...string) (*respcl
 	return nil, fmt.Errorf("%w: %w", ErrNoNode, last)
 }
 
-// try sends the command to one node. sent tells whether it can have arrived.
+// try sends the command to one node. sent reports whether it may have arrived.
 func (tr *Trace) try(ctx context.Context, node string, words []string) (reply *respclient.Reply, sent bool, err error) {
 	address, err := tr.t.Address(ctx, node, target.RESP)
 	if err != nil {

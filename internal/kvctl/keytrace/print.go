@@ -8,7 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// PrintReplicas says who has the key: "Replicas for key apple: n1 n2 n3 (...)".
+// PrintReplicas prints the nodes that store the key: "Replicas for key apple: n1 n2 n3 (...)".
 func (tr *Trace) PrintReplicas(w io.Writer) {
 	var names []string
 	for _, c := range tr.Copies {
@@ -21,7 +21,7 @@ func (tr *Trace) PrintReplicas(w io.Writer) {
 	fmt.Fprintf(w, "Replicas for key %s: %s (slot %d, partition %d; %s)\n", tr.Key, strings.Join(names, " "), tr.Slot, tr.Partition, leader)
 }
 
-// PrintFallback says which nodes were passed over.
+// PrintFallback prints the nodes that were skipped because they are down.
 func (tr *Trace) PrintFallback(w io.Writer) {
 	for i, d := range tr.Down {
 		next := tr.Asked
@@ -36,7 +36,7 @@ func (tr *Trace) PrintFallback(w io.Writer) {
 	}
 }
 
-// PrintPut says what every copy has after a write: "[n1] PUT apple = 123 -> ...".
+// PrintPut prints the state of each replica after a write: "[n1] PUT apple = 123 -> ...".
 func (tr *Trace) PrintPut(w io.Writer, value string) {
 	written := tr.version()
 	for _, c := range tr.Copies {
@@ -53,7 +53,7 @@ func (tr *Trace) PrintPut(w io.Writer, value string) {
 	}
 }
 
-// PrintDel says what every copy has after a deletion.
+// PrintDel prints the state of each replica after a deletion.
 func (tr *Trace) PrintDel(w io.Writer) {
 	for _, c := range tr.Copies {
 		fmt.Fprintf(w, "[%s] DEL %s -> %s\n", c.Node, tr.Key, c.after(func(s *cluster.KeyStatus) string {
@@ -65,7 +65,7 @@ func (tr *Trace) PrintDel(w io.Writer) {
 	}
 }
 
-// version is that of the key at the leader, or else the highest that any copy has.
+// version returns the key's version at the leader, or else the highest version of any replica.
 func (tr *Trace) version() (v uint64) {
 	for _, c := range tr.Copies {
 		switch {
@@ -79,7 +79,7 @@ func (tr *Trace) version() (v uint64) {
 	return v
 }
 
-// after is what a copy says, with its part.
+// describe returns the replica's state, formatted by say if it is running, followed by its role.
 func (c *Copy) after(say func(*cluster.KeyStatus) string) string {
 	switch {
 	case c.Status == nil:

@@ -1,6 +1,5 @@
-// Package keytrace reads and writes single keys and says what became of them on
-// every node that has a copy: what a person wants to see of replication. All it
-// says is what nodes said.
+// Package keytrace reads and writes single keys and shows their state on every replica, to make replication visible. It
+// reports only what the nodes themselves report.
 package keytrace
 
 import (
@@ -17,50 +16,48 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// Trace is one key and the nodes that have a copy of it.
+// Trace is one key and its replicas.
 type Trace struct {
 	Key       string `json:"key"`
 	Database  int    `json:"database,omitempty"`
 	Slot      uint16 `json:"slot"`
 	Partition uint32 `json:"partition"`
-	Leader    string `json:"leader,omitempty"` // the node that leads the partition; empty if nobody is known to
+	Leader    string `json:"leader,omitempty"` // the partition leader's node; empty if unknown
 	// Copies are in the ring's order of preference.
 	Copies []Copy `json:"copies"`
-	// Down are the nodes that should have been asked before the one that was, and
-	// did not answer.
+	// Down lists the nodes that were tried first and did not respond.
 	Down []Down `json:"down,omitempty"`
-	// Asked is the node that took the command.
+	// Asked is the node that accepted the command.
 	Asked string `json:"asked,omitempty"`
 
 	// Dial connects to the Redis port of a node, and selects the database.
 	Dial Dial `json:"-"`
 
 	t      target.Target
-	stored []byte   // the name under which the nodes have the key
-	others []string // nodes that answer and have no copy: any node serves any key
+	stored []byte   // the key's internal name on the nodes
+	others []string // live nodes without a replica, which can still serve the key
 }
 
-// Down is a node that could not be asked.
+// Down is a node that could not be reached.
 type Down struct {
 	Node   string `json:"node"`
 	Reason string `json:"reason"`
 }
 
-// Copy is what one node holds of the key.
+// Replica is the state of the key on one node.
 type Copy struct {
 	Node string `json:"node"`
-	// Status is what the node says of the key; nil, with the reason in Problem, if
-	// it says nothing.
+	// Status is the node's report on the key. If it is nil, Problem gives the reason.
 	Status  *cluster.KeyStatus `json:"status,omitempty"`
 	Problem string             `json:"problem,omitempty"`
 
 	learner bool
 }
 
-// Dial connects to a Redis port (host:port), and logs in where that is asked for.
+// Dial connects to a Redis port (host:port) and authenticates if necessary.
 type Dial func(ctx context.Context, address string) (*respclient.Conn, error)
 
-// Locate finds out who has a copy of a key of a database.
+// Locate finds the replicas of a key in the given database.
 func Locate(ctx context.Context, t target.Target, database int, key string) (*Trace, error) {
 	o, err := t.Observe(ctx)
 	if err != nil {
@@ -94,8 +91,7 @@ func Locate(ctx context.Context, t target.Target, database int, key string) (*Tr
 	return tr, nil
 }
 
-// sort puts the copies into the ring's order of preference, which is the order in
-// which the ring would choose the nodes if there were nothing to balance.
+// sort orders the replicas by ring preference, the order in which the ring would choose nodes without load balancing.
 func (tr *Trace) sort(o *target.Observation, first uint16) {
 	if o.Record == nil || o.Record.Map == nil {
 		return
@@ -120,8 +116,7 @@ func (tr *Trace) copy(node string) *Copy {
 	return nil
 }
 
-// candidates are the nodes to ask for a command, in order: those with a copy, then
-// the others.
+// candidates returns the nodes to try, in order: those with a replica, then the others.
 func (tr *Trace) candidates(leaderFirst bool) []string {
 	var names []string
 	if leaderFirst && tr.Leader != "" {
@@ -135,10 +130,10 @@ func (tr *Trace) candidates(leaderFirst bool) []string {
 	return append(names, tr.others...)
 }
 
-// inspectTime is how long a node may take to say what it holds.
+// inspectTimeout is how long a node may take to report on the key.
 const inspectTime = 2 * time.Second
 
-// inspect asks every copy's node what it holds of the key.
+// inspect fetches the key's status from every replica.
 func (tr *Trace) inspect(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, inspectTime)
 	defer cancel()

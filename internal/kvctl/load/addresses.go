@@ -8,7 +8,7 @@ import (
 // addressBook is the list of addresses that all clients of a load share.
 type addressBook struct {
 	mu         sync.Mutex
-	addresses  []string // replaced as a whole, never changed; guarded by mu
+	addresses  []string // replaced, never mutated; guarded by mu
 	generation uint64   // counts replacements; guarded by mu
 }
 

@@ -8,16 +8,15 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// cleanBatch is how many keys are deleted together.
+// cleanBatch is the number of keys per DEL command.
 const cleanBatch = 500
 
-// Clean deletes all keys of the load. After it nothing can be verified any more. It tries
-// until ctx ends.
+// Clean deletes all keys of the load, retrying until ctx is done. Verification is impossible afterwards.
 func (l *Load) Clean(ctx context.Context) error {
 	var conn *respclient.Conn
 	defer func() {
 		if conn != nil {
-			_ = conn.Close() // all is read
+			_ = conn.Close() // all replies have been read
 		}
 	}()
 	addresses, _ := l.addresses.get()
@@ -35,7 +34,7 @@ func (l *Load) Clean(ctx context.Context) error {
 				from += cleanBatch
 				continue
 			}
-			_ = conn.Close() // the next attempt asks somebody else
+			_ = conn.Close() // the next attempt uses another address
 		}
 		conn = nil
 		attempt++

@@ -13,36 +13,36 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// outcome is what is known of an attempt after it ended.
+// outcome is the result of a finished attempt.
 type outcome int
 
 const (
 	succeeded outcome = iota
-	refused           // it certainly did not happen
-	unknown           // it may have happened, or may still happen
+	refused           // definitely not executed
+	unknown           // may have been executed, or may be later
 )
 
-// attempt is one command of a pipeline, and its answer.
+// attempt is one command of a pipeline and its reply.
 type attempt struct {
 	key   string
 	value []byte // to write; nil for a read
 
 	outcome outcome
 	err     error  // why it did not succeed
-	reply   []byte // of a read; its memory is reused by the next answer
+	reply   []byte // the value read; reused for the next reply
 	missing bool   // a read that found no value
 }
 
-// client is one connection at a time to one of several addresses. It is used by
-// one goroutine. It never repeats a command: that is its caller's decision.
+// client holds one connection at a time to one of several addresses. It is not safe for concurrent use, and it leaves
+// retries to its caller.
 //
-// It is not a general Redis client. It exists because the checker must know for
-// certain whether a command can have reached the server.
+// It is not a general Redis client. It exists because the checker must know for certain whether a command may have
+// reached the server.
 type client struct {
 	addresses  *addressBook
-	home       int    // which address to start with
-	turn       int    // how many addresses were left since
-	generation uint64 // of the addresses that the connection was made from
+	home       int    // index of the first address to try
+	turn       int    // number of addresses abandoned since
+	generation uint64 // version of the address list that conn came from
 	timeout    time.Duration
 	login      respclient.Login
 
@@ -52,15 +52,14 @@ type client struct {
 	out     []byte
 }
 
-// dialTimeout bounds the wait for a connection: an address that drops packets
-// should not cost more than the next one can make up for.
+// dialTimeout limits a connection attempt, so that an address that drops packets does not delay failover for long.
 const dialTimeout = time.Second
 
-// errProtocol marks an answer that is no RESP2 or not to what was asked.
+// errProtocol marks a reply that is not valid RESP2 or does not fit the command.
 var errProtocol = errors.New("unexpected reply")
 
-// exchange sends the attempts in one go and fills in their outcomes. It reports
-// whether a connection was there: false means that none of them has left.
+// exchange sends the attempts as one pipeline and fills in their outcomes. It reports whether it had a connection; if
+// not, nothing was sent.
 func (c *client) exchange(attempts []*attempt) bool {
 	if err := c.connect(); err != nil {
 		for _, a := range attempts {
@@ -82,8 +81,8 @@ func (c *client) exchange(attempts []*attempt) bool {
 			err = c.readAnswer(a)
 		}
 		if err != nil {
-			// Everything from here on may have arrived before the connection
-			// broke. What a failed write call left behind is not known either.
+			// This and all later commands may have arrived before the connection broke. Even a failed write may have
+			// sent some of them.
 			err = fmt.Errorf("%s: %w", c.address, err)
 			for _, rest := range attempts[i:] {
 				rest.outcome, rest.err = unknown, err
@@ -108,7 +107,7 @@ func (c *client) connect() error {
 	conn, err := net.DialTimeout("tcp", c.address, min(dialTimeout, c.timeout))
 	if err != nil {
 		c.turn++
-		return err // it has the address
+		return err // err already names the address
 	}
 	c.conn = conn
 	if c.reader == nil {
@@ -123,7 +122,7 @@ func (c *client) connect() error {
 	return nil
 }
 
-// logIn makes the new connection one of the user, if there is one.
+// logIn authenticates a new connection if credentials are configured.
 func (c *client) logIn() error {
 	if !c.login.Given() {
 		return nil
@@ -161,8 +160,7 @@ func appendCommand(dst []byte, a *attempt) []byte {
 	return respclient.AppendBulk(dst, a.value)
 }
 
-// readAnswer reads one answer into a. An error means that the connection is of
-// no more use.
+// readAnswer reads one reply into a. After an error the connection is unusable.
 func (c *client) readAnswer(a *attempt) error {
 	line, err := c.reader.ReadSlice('\n')
 	if err != nil {
@@ -214,9 +212,8 @@ func (c *client) readBulk(a *attempt, length []byte) error {
 	return nil
 }
 
-// refusals are the error prefixes that promise that the command did not
-// happen. Clients retry most of them blindly, so a server that sends one after
-// it has executed the command is wrong, and is found out.
+// refusals are the error prefixes that guarantee that a command was not executed. Clients retry most of them blindly,
+// so sending one for an executed command is a server bug, which the checker detects.
 var refusals = []string{
 	"CLUSTERDOWN", "TRYAGAIN", "LOADING", "MASTERDOWN", "READONLY", "NOREPLICAS",
 	"OOM", "MISCONF", "BUSY", "MOVED", "NOAUTH", "NOPERM",

@@ -1,39 +1,31 @@
-// Package load puts load on a cluster through plain RESP and checks every
-// answer: it is what the demo, kvctl load and the end-to-end suites use to say
-// that nothing was lost and how long anybody had to wait.
+// Package load generates load over plain RESP and checks every reply. The demo, kvctl load and the end-to-end suites
+// use it to show that no write was lost and to measure how long clients had to wait.
 //
-// # What is checked
+// # Checks
 //
-// Every key is a register that one worker owns, and a worker has at most one
-// operation on a key at a time. Each attempt to write carries a sequence number
-// of its own, and the value names the key and the number. So every value that
-// is ever read back can be judged alone:
+// Every key is a register owned by one worker, which has at most one operation in flight per key. Each write attempt
+// has its own sequence number, and its value contains the key and that number, so every value read can be checked in
+// isolation:
 //
-//   - the value of the last acknowledged write is right;
-//   - the value of a write whose outcome is unknown (the connection broke, the
-//     answer did not come in time, or the server said UNKNOWNRESULT) is right
-//     too: such a write may have happened, may never happen, or may still
-//     happen, once;
-//   - anything else breaks linearizability: a value older than the last
-//     acknowledged one, one that was read after it had been replaced, one of a
-//     write that the server had refused, one that nobody wrote.
+//   - The value of the last acknowledged write is correct.
+//   - The value of a write with an unknown outcome (broken connection, timeout or UNKNOWNRESULT) is also correct. Such a
+//     write may take effect at any time, at most once.
+//   - Anything else violates linearizability: a value older than the last acknowledged one, a value that reappears after
+//     being overwritten, the value of a rejected write, or a value that was never written.
 //
-// A write of unknown outcome that shows up after a later write had been
-// acknowledged is legal, since it is concurrent with everything after it, but
-// it is also what a lost write can look like. It is counted apart (Late), so
-// that a test may insist on none.
+// A write with an unknown outcome may legally appear after a later write was acknowledged, since it is concurrent with
+// everything that follows it. A lost write can look the same, however, so these cases are counted separately (Late) and
+// a test may require that there be none.
 //
-// # What counts as a pause
+// # Pauses
 //
-// From the moment when a worker wants to do an operation until it has
-// succeeded, retries included. Operations that have not succeeded yet count
-// with their time so far. As a second figure there is the longest time in which
-// no operation of a kind succeeded for any worker (Gap).
+// A pause lasts from the start of an operation until it succeeds, including retries. Operations in flight count with
+// their elapsed time. A second metric (Gap) is the longest interval in which no worker completed an operation of a
+// given kind.
 //
-// # What clients this stands for
+// # Client model
 //
-// A plain Redis client with a patient caller: it stays on its connection while
-// that works, goes to the next address when it breaks, and tries again after
-// every answer that is not a success. It does not follow redirects, so it
-// belongs on the plain port.
+// The load behaves like a plain Redis client whose caller always retries: it keeps its connection while that works,
+// moves to the next address when it breaks, and retries after every failure. It does not follow redirects, so it must
+// use the plain port.
 package load

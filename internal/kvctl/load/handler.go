@@ -7,12 +7,11 @@ import (
 	"time"
 )
 
-// verifyPatience is how long a verification that was asked for over HTTP tries
-// to read what it cannot read at once.
+// verifyTimeout is how long a verification requested over HTTP retries failed reads.
 const verifyPatience = time.Minute
 
-// NewHandler lets another process watch and drive a load that runs in this one,
-// a test suite outside of the pod for instance. Answers are JSON.
+// NewHandler returns a handler through which another process, such as a test suite outside the pod, can observe and
+// control l. Responses are JSON.
 //
 //	GET  /ready              200 once every key has an acknowledged write, else 503
 //	GET  /stats              Stats
@@ -51,5 +50,5 @@ func NewHandler(l *Load) http.Handler {
 func writeJSON(w http.ResponseWriter, status int, value any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(value) // the caller is gone
+	_ = json.NewEncoder(w).Encode(value) // fails only if the client disconnected
 }

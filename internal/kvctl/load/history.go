@@ -5,25 +5,24 @@ import (
 	"time"
 )
 
-// history is what happened lately to keys that had trouble: attempts without a
-// success, and what came after them. Keys without trouble cost nothing. It makes
-// a violation, or a late arrival, something that can be looked into.
+// history holds the recent events of each key that has had a failed attempt, to help diagnose violations and late
+// writes. Other keys use no memory.
 type history map[int][]event // by register
 
-// event is one attempt, or one value seen.
+// event is one attempt or one observed value.
 type event struct {
 	kind         Kind
-	seq          uint64 // of a write, or as it was read
+	seq          uint64 // the sequence number written or read
 	outcome      outcome
 	began, ended time.Time // of the attempt
 	address      string
 	err          error // nil after a success
 }
 
-// maxEvents is how many of a key are kept.
+// maxEvents is the number of events kept per key.
 const maxEvents = 16
 
-// add notes an event of a register that has trouble, or has had.
+// add records e if it is a failure or the register already has a history.
 func (h history) add(register int, e event) {
 	events, troubled := h[register]
 	if !troubled && e.outcome == succeeded {
@@ -35,7 +34,7 @@ func (h history) add(register int, e event) {
 	h[register] = append(events, e)
 }
 
-// tell returns the events of a register in words, oldest first.
+// format returns the events of a register as text, oldest first.
 func (h history) tell(register int) []string {
 	var lines []string
 	for _, e := range h[register] {

@@ -10,21 +10,21 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// Load is a checking load on one cluster. All methods are safe for concurrent
-// use; Fill and Run exclude each other.
+// Load is a self-checking load generator for one cluster. All methods are safe for concurrent use, but only one Fill or
+// Run may be active at a time.
 type Load struct {
 	options   Options
 	addresses *addressBook
-	limiter   *rate.Limiter // nil for no bound
+	limiter   *rate.Limiter // nil if the rate is unlimited
 	workers   []*worker
 	recorder  *recorder
 	running   atomic.Bool
 }
 
-// ErrRunning is returned by Fill and Run while one of them is under way.
+// ErrRunning is returned by Fill and Run if either is already running.
 var ErrRunning = errors.New("the load generator is already running")
 
-// New checks the options and returns a load that does nothing yet.
+// New validates the options and returns an idle Load.
 func New(options Options) (*Load, error) {
 	o, err := options.withDefaults()
 	if err != nil {
@@ -33,7 +33,7 @@ func New(options Options) (*Load, error) {
 	l := &Load{options: o, addresses: new(addressBook), recorder: newRecorder(time.Now())}
 	l.addresses.addresses = o.Addresses
 	if o.Rate > 0 {
-		// A tenth of a second's worth at once smooths what the timers cannot.
+		// A burst of 100 ms worth of operations compensates for timer granularity.
 		l.limiter = rate.NewLimiter(rate.Limit(o.Rate), max(o.Pipeline, int(o.Rate/10)))
 	}
 	for i := range o.Workers {
@@ -42,8 +42,8 @@ func New(options Options) (*Load, error) {
 	return l, nil
 }
 
-// Fill writes every key once, whatever Rate and ReadFraction say. It returns nil
-// when all are acknowledged, or the error of ctx.
+// Fill writes every key once, ignoring Rate and ReadFraction. It returns nil once all writes are acknowledged, or the
+// error of ctx.
 func (l *Load) Fill(ctx context.Context) error {
 	if err := l.work(ctx, (*worker).fill, Write); err != nil {
 		return err
@@ -51,7 +51,7 @@ func (l *Load) Fill(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// Run reads and writes until ctx ends, which is no error.
+// Run reads and writes until ctx is done, and then returns nil.
 func (l *Load) Run(ctx context.Context) error {
 	var kinds []Kind
 	if l.options.ReadFraction > 0 {
@@ -84,8 +84,8 @@ func (l *Load) work(ctx context.Context, part func(*worker, context.Context), ki
 // Phase begins a new phase of that name in the statistics.
 func (l *Load) Phase(name string) { l.recorder.mark(name, time.Now()) }
 
-// SetAddresses replaces the addresses. Connections are made anew, spread over
-// them, before the next operation of each worker. It panics without any.
+// SetAddresses replaces the addresses. Each worker reconnects before its next operation, which spreads connections over
+// the new list. It panics if addresses is empty.
 func (l *Load) SetAddresses(addresses []string) {
 	if len(addresses) == 0 {
 		panic("load: no address")
@@ -93,8 +93,7 @@ func (l *Load) SetAddresses(addresses []string) {
 	l.addresses.set(addresses)
 }
 
-// Stats returns a snapshot. It does not wait for operations that are under way,
-// but counts their time so far.
+// Stats returns a snapshot of the statistics. Operations in flight count with their elapsed time.
 func (l *Load) Stats() Stats {
 	now := time.Now()
 	var open []underWay
@@ -112,7 +111,7 @@ func (l *Load) Stats() Stats {
 	return s
 }
 
-// note records what an answer was found to be; nil is fine.
+// recordViolation logs and counts v, which may be nil.
 func (l *Load) note(v *Violation) {
 	if v == nil {
 		return

@@ -12,8 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// seed is random, or what RINGKV_SEED says; it is printed by the tests that use
-// it.
+// seed returns and logs RINGKV_SEED, or a random seed if it is unset.
 func seed(t *testing.T) uint64 {
 	t.Helper()
 	n := uint64(time.Now().UnixNano())
@@ -40,7 +39,7 @@ func newLoad(t *testing.T, o Options) *Load {
 	return l
 }
 
-// budget is more than any step of these tests needs.
+// testContext returns a context with a generous timeout.
 const budget = time.Minute
 
 func withBudget(t *testing.T) context.Context {
@@ -85,8 +84,7 @@ func TestLostAcknowledgedWriteIsFound(t *testing.T) {
 	s := startServer(t)
 	l := newLoad(t, Options{Addresses: []string{s.address()}})
 	require.NoError(t, l.Fill(withBudget(t)))
-	// The next write of one key is acknowledged and forgotten, and another key
-	// vanishes as a whole.
+	// Drop the next write of one key after acknowledging it, and delete another key entirely.
 	forgotten, vanished := keyName(l.options.Prefix, 7), keyName(l.options.Prefix, 8)
 	s.do(func() {
 		delete(s.data, vanished)
@@ -129,7 +127,7 @@ func TestStaleReadIsFound(t *testing.T) {
 	require.Equal(t, FaultOlder, stats.Violations.Samples[0].Fault)
 	s.do(func() { s.get = nil })
 
-	// The data are all there, and yet the account is not right.
+	// No data is lost, but the report must still fail.
 	v := l.Verify(withBudget(t))
 	require.True(t, v.OK())
 	require.False(t, NewAccount(stats, v).OK)
@@ -290,18 +288,18 @@ func TestPauseIsMeasuredFromTheWishToTheSuccess(t *testing.T) {
 	l.Phase("calm")
 	require.Eventually(t, func() bool { return done(500)(l.Stats()) }, budget, time.Millisecond)
 
-	const outage = 2 * time.Second // longer than a busy machine lets anybody wait
+	const outage = 2 * time.Second // longer than any scheduling delay on a busy machine
 	l.Phase("outage")
 	s.stop()
 	stopped := time.Now()
-	// An operation that still waits shows at once.
+	// An operation in flight is reported immediately.
 	require.Eventually(t, func() bool {
 		return l.Stats().Phase("outage").LongestPause().Millis.Duration() >= outage
 	}, budget, time.Millisecond)
 	s.restart()
 	restarted := time.Now()
 	length := restarted.Sub(stopped)
-	require.Eventually(t, func() bool { // nobody waits since the outage
+	require.Eventually(t, func() bool { // no operation from the outage is still pending
 		return !slices.ContainsFunc(l.workers, func(w *worker) bool {
 			u := w.underWay()
 			return !u.began.IsZero() && u.began.Before(restarted)
@@ -358,7 +356,7 @@ func TestRateIsAnUpperBound(t *testing.T) {
 	s := startServer(t)
 	l := newLoad(t, Options{Addresses: []string{s.address()}, Rate: 500})
 	stats := runUntil(t, l, done(300))
-	// The first tenth of a second may go at once.
+	// The limiter allows an initial burst of 100 ms.
 	most := 500*(float64(stats.Total.Millis)/1e3) + 50 + 1
 	require.LessOrEqual(t, float64(stats.Total.Writes.Succeeded), most)
 }

@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// observe judges what a read of the operation returned, and returns what there is
-// to say about it: nil if the value is what was expected.
+// observe checks the result of a read. It returns nil if the value was expected.
 func (w *worker) observe(op *operation, address string) *Violation {
 	r := &w.registers[op.register]
 	expected := append([]uint64{r.current}, r.open...)
@@ -30,8 +29,8 @@ func (w *worker) observe(op *operation, address string) *Violation {
 	}
 }
 
-// judge compares the answer to a read with the register, and returns the sequence
-// number in it (0 for none) and what is wrong with it.
+// checkRead compares a read's reply with the register. It returns the value's sequence number (0 for no value) and the
+// fault, if any.
 func (w *worker) judge(r *register, a *attempt) (seq uint64, fault Fault) {
 	if !a.missing {
 		var ok bool

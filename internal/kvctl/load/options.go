@@ -12,16 +12,14 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// Options say what load to make. New fills in what is zero, as told at each
-// field.
+// Options configures a Load. New replaces zero values with the documented defaults.
 type Options struct {
 	// Addresses are host:port of plain RESP ports. Worker i starts with address
 	// i, modulo their number. At least one.
 	Addresses []string
-	// Login is who all clients log in as, if anybody.
+	// Login holds the credentials for all connections, if any.
 	Login respclient.Login
-	// Prefix of all keys. Two loads on one cluster need different ones. Empty
-	// means a random one.
+	// Prefix is prepended to all keys; empty means a random one. Loads on the same cluster need different prefixes.
 	Prefix string
 	// Keys is the number of registers; 0 means 1000.
 	Keys int
@@ -31,20 +29,18 @@ type Options struct {
 	// ValueBytes is the length of values, at least enough for a key's name and
 	// a number; 0 means 64.
 	ValueBytes int
-	// ReadFraction of the operations of Run are reads: 0 to 1.
+	// ReadFraction is the fraction of Run's operations that are reads, from 0 to 1.
 	ReadFraction float64
-	// Rate is the upper bound of operations per second of Run, of all workers
-	// together; 0 means as fast as the cluster answers.
+	// Rate limits Run's total operations per second; 0 means no limit.
 	Rate float64
 	// Pipeline is how many operations a worker of Run sends at once; 0 means 1.
 	// The operations of one pipeline wait for each other.
 	Pipeline int
 	// FillPipeline is the same for Fill and Verify; 0 means 32.
 	FillPipeline int
-	// Timeout bounds one attempt, from sending to the answer, not the operation;
-	// 0 means 3 s.
+	// Timeout limits a single attempt, not the operation with its retries; 0 means 3 s.
 	Timeout time.Duration
-	// Seed of the choice of keys and kinds; 0 means a random one.
+	// Seed seeds the choice of keys and operations; 0 means a random seed.
 	Seed uint64
 	// Logger gets a line for every violation; nil means none.
 	Logger *slog.Logger

@@ -8,22 +8,22 @@ import (
 	hdr "github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// recorder collects what all workers see. Its methods are safe for concurrent
-// use; workers call them once for each round, not once for each operation.
+// recorder aggregates the results of all workers. Its methods are safe for concurrent use; workers call them once per
+// round, not per operation.
 type recorder struct {
 	mu         sync.Mutex
 	total      *phase
 	phases     []*phase // never empty, the last one is the current one
 	late       uint64
-	lateOnes   []Violation // the first of them
+	lateOnes   []Violation // the first few late writes
 	violations Violations
 	lastError  error
-	// lastSuccess is when the last operation of a kind succeeded, or when Fill or
-	// Run began; missing while neither runs.
+	// lastSuccess is when an operation of each kind last succeeded, or when Fill or Run started. It is empty while
+	// neither is running.
 	lastSuccess map[Kind]time.Time
 }
 
-// phase is the part between two marks.
+// phase is the interval between two calls of mark.
 type phase struct {
 	name       string
 	begin, end time.Time // end is zero for the current one
@@ -58,7 +58,7 @@ func (r *recorder) mark(name string, now time.Time) {
 	r.phases = append(r.phases, newPhase(name, now))
 }
 
-// begin starts the clock of the gaps; stop stops it.
+// begin starts measuring gaps for the given kinds, until stop is called.
 func (r *recorder) begin(now time.Time, kinds ...Kind) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -76,19 +76,18 @@ func (r *recorder) stop(now time.Time) {
 	clear(r.lastSuccess)
 }
 
-// round is what one exchange of a worker brought. All its operations were wished
-// at the same time.
+// round is the result of one pipeline exchange. All its operations started at the same time.
 type round struct {
 	kind      Kind
 	began     time.Time
 	ended     time.Time
 	succeeded int
-	key       string // of one that succeeded; empty if none did
-	setbacks  string // of the rounds before this one
+	key       string // key of a successful operation, if any
+	setbacks  string // failures of earlier rounds
 	refused   int
 	unknown   int
 	lastError error
-	connected bool // the attempts have left
+	connected bool // the attempts were sent
 }
 
 func (r *recorder) record(n round) {
@@ -102,8 +101,7 @@ func (r *recorder) record(n round) {
 		t.stats.Refused += uint64(n.refused)
 		t.stats.Unknown += uint64(n.unknown)
 		t.stats.Succeeded += uint64(n.succeeded)
-		// A time beyond the histogram's range is cut to its end; the pause has the
-		// true one.
+		// Clamp to the histogram's range. Pause keeps the exact value.
 		micros := min(max(n.ended.Sub(n.began).Microseconds(), 1), t.histogram.HighestTrackableValue())
 		_ = t.histogram.RecordValues(micros, int64(n.succeeded)) // fails only outside of the range
 	}
@@ -119,7 +117,7 @@ func (r *recorder) record(n round) {
 	}
 }
 
-// abandon notes that so many operations, this one among them, were given up.
+// abandon records that count operations, including o, were abandoned.
 func (r *recorder) abandon(o underWay, count int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -140,8 +138,8 @@ func (r *recorder) judged(v Violation) {
 	r.violations.add(v)
 }
 
-// overlapping calls fn with the total and with every phase that had at least a
-// tenth of that time. The caller holds mu.
+// overlapping calls fn for the total and for every phase that covers at least a tenth of the interval. The caller must
+// hold mu.
 func (r *recorder) overlapping(began, ended time.Time, fn func(*phase)) {
 	fn(r.total)
 	length := ended.Sub(began)
@@ -179,7 +177,7 @@ func raise(longest *Pause, p Pause) {
 	}
 }
 
-// underWay is an operation that has not succeeded yet.
+// pendingOp is an operation that has not succeeded yet.
 type underWay struct {
 	kind     Kind
 	began    time.Time
@@ -187,8 +185,7 @@ type underWay struct {
 	setbacks string
 }
 
-// snapshot fills in the parts of Stats that the recorder knows. Operations that
-// are under way count as pauses so far.
+// snapshot returns the recorder's part of Stats. Operations in flight count as pauses with their elapsed time.
 func (r *recorder) snapshot(now time.Time, open []underWay) Stats {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -202,7 +199,7 @@ func (r *recorder) snapshot(now time.Time, open []underWay) Stats {
 	if r.lastError != nil {
 		s.LastError = r.lastError.Error()
 	}
-	// What is under way is noted for good: it can only grow.
+	// Recording these permanently is safe, because their durations can only grow.
 	for _, o := range open {
 		r.notePause(o, now)
 	}

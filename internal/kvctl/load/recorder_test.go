@@ -17,7 +17,7 @@ func TestPauseCountsForThePhasesThatHadAGoodPartOfIt(t *testing.T) {
 	}
 	record(990, 2000) // almost all of it in "kill"
 	r.mark("after", at(3000))
-	record(2600, 3500) // across the mark
+	record(2600, 3500) // spans the phase boundary
 	record(3400, 3450)
 	s := r.snapshot(at(4000), []underWay{{kind: Read, began: at(3700), key: "k"}})
 	pause := func(name string) time.Duration { return s.Phase(name).Writes.Pause.Millis.Duration() }
@@ -40,7 +40,7 @@ func TestGapIsTheTimeWithoutASuccessOfAnyWorker(t *testing.T) {
 	r.record(round{kind: Write, began: at(0), ended: at(150), refused: 1}) // no success
 	r.record(round{kind: Write, began: at(0), ended: at(400), succeeded: 1, key: "b"})
 	r.stop(at(600))
-	r.begin(at(9000), Write) // what is between two runs is no gap
+	r.begin(at(9000), Write) // the time between two runs is not a gap
 	r.record(round{kind: Write, began: at(9000), ended: at(9001), succeeded: 1, key: "a"})
 	s := r.snapshot(at(9002), nil)
 	require.Equal(t, Pause{Millis: 300, At: at(100)}, s.Total.Writes.Gap)

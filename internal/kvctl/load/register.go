@@ -2,31 +2,29 @@ package load
 
 import "slices"
 
-// register is what is known of one key. It belongs to one worker, whose turn
-// guards it. It is pure: attempts and answers go in, judgements come out.
+// register models the possible states of one key. It belongs to one worker, whose opMu guards it, and it performs no
+// I/O.
 type register struct {
 	// attempted is the highest sequence number given to a write; 0 if none.
 	attempted uint64
-	// current is the write that the register is known to hold unless one of
-	// open has happened since: the last acknowledged one, or one that a read
-	// has seen after it. 0 means no value.
+	// current is the last acknowledged write, or a write that a read observed since. The key holds it unless an
+	// indeterminate write has taken effect. 0 means no value.
 	current uint64
-	// highest is the highest number of a write that is known to have happened:
-	// more than current after a late arrival.
+	// highest is the highest sequence number known to have taken effect. It exceeds current after a late arrival.
 	highest uint64
-	// open are the writes of unknown outcome that nobody has seen: each may
-	// happen at any time from now on, once. Ascending.
+	// indeterminate lists, in ascending order, the writes with an unknown outcome that no read has observed. Each may
+	// still take effect, at most once.
 	open []uint64
 }
 
-// attempt returns the sequence number of a new attempt to write. Every attempt
-// has its own, retries included, so that it can be told which of them was seen.
+// attempt returns the sequence number for a new write attempt. Retries get new numbers, so that a read shows which
+// attempt took effect.
 func (r *register) attempt() uint64 {
 	r.attempted++
 	return r.attempted
 }
 
-// acknowledged notes that the write happened.
+// acknowledged records that a write took effect.
 func (r *register) acknowledged(seq uint64) { r.happened(seq) }
 
 func (r *register) happened(seq uint64) {
@@ -34,23 +32,22 @@ func (r *register) happened(seq uint64) {
 	r.highest = max(r.highest, seq)
 }
 
-// unknown notes that the write may have happened or may still happen. A write
-// that was refused needs no note: it must never be seen.
+// unknown records a write that may take effect at any time. Rejected writes are not recorded, because they must never
+// be observed.
 func (r *register) unknown(seq uint64) { r.open = append(r.open, seq) }
 
-// judgement says what a value that was read back means.
+// verdict classifies a value that a read returned.
 type judgement int
 
 const (
 	asExpected  judgement = iota
-	lateArrival           // an open write, seen after a later one was acknowledged: legal
-	older                 // a write that had been replaced, or no value at all
-	refusedSeen           // a write that the server had refused
+	lateArrival           // an indeterminate write, seen after a later one was acknowledged; legal
+	older                 // an overwritten value, or no value
+	refusedSeen           // a write that the server rejected
 	neverSent             // a number that was never given to a write
 )
 
-// observe judges the sequence number that a read returned, 0 for no value, and
-// learns from it what is legal.
+// observe classifies the sequence number that a read returned (0 for no value) and updates the register if it is legal.
 func (r *register) observe(seq uint64) judgement {
 	if seq == r.current {
 		return asExpected

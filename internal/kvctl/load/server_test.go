@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// server is a small RESP server for GET and SET. The faults that a test plants
-// are functions that it calls under the lock, and that may be nil.
+// server is a minimal RESP server for GET and SET. Tests inject faults through optional hooks, which it calls with the
+// lock held.
 type server struct {
 	t        *testing.T
 	listener net.Listener
@@ -22,12 +22,11 @@ type server struct {
 	mu    sync.Mutex
 	data  map[string]string
 	conns map[net.Conn]bool
-	// set returns the answer to a SET and whether to keep the value. An empty
-	// answer breaks the connection.
+	// set returns the reply to a SET and whether to store the value. An empty reply closes the connection.
 	set func(s *server, key, value string) (answer string, keep bool)
-	// get returns the value to answer a GET with.
+	// get returns the value for a GET.
 	get func(s *server, key string) (value string, ok bool)
-	// getError answers all GETs if it is not empty.
+	// getError, if not empty, is the reply to every GET.
 	getError string
 }
 
@@ -59,7 +58,7 @@ func (s *server) listen(address string) {
 	}()
 }
 
-// stop closes the listener and all connections, as the end of a process does.
+// stop closes the listener and all connections, as if the process had exited.
 func (s *server) stop() {
 	s.listener.Close()
 	s.mu.Lock()

@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// setbacks tell why an operation is not done yet: when its attempts failed, and with what.
+// failureLog summarizes when and why the attempts of an operation failed.
 type setbacks struct {
 	text  string
-	last  string // the error of the newest attempt: one that repeats it adds nothing
+	last  string // the latest error, to skip repeats
 	count int
 }
 
-// mostSetbacks keeps the text short when an operation is tried for minutes.
+// maxLoggedFailures keeps the text short when an operation is retried for minutes.
 const mostSetbacks = 6
 
 func (s *setbacks) add(after time.Duration, err error) {

@@ -6,21 +6,21 @@ import (
 	hdr "github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Millis is a duration as a number of milliseconds, which is what its JSON is.
+// Millis is a duration in milliseconds, encoded in JSON as a number.
 type Millis float64
 
-// MillisOf converts d.
+// MillisOf converts d to Millis.
 func MillisOf(d time.Duration) Millis { return Millis(d.Seconds() * 1e3) }
 
-// Duration converts back.
+// Duration converts m to a time.Duration.
 func (m Millis) Duration() time.Duration { return time.Duration(float64(m) * 1e6) }
 
-// Stats is a snapshot of a load.
+// Stats is a snapshot of a Load's statistics.
 type Stats struct {
 	Started time.Time `json:"started"`
-	Running bool      `json:"running"` // Fill or Run is under way
+	Running bool      `json:"running"` // Fill or Run is active
 	Prefix  string    `json:"prefix"`  // of all keys
-	Keys    int       `json:"keys"`    // that exist for the load, written or not
+	Keys    int       `json:"keys"`    // configured number, written or not
 	// Written is the number of keys with at least one acknowledged write.
 	Written int `json:"written"`
 	// Late counts writes of unknown outcome that were seen only after a later
@@ -28,9 +28,9 @@ type Stats struct {
 	Late        uint64      `json:"late"`
 	LateSamples []Violation `json:"lateSamples,omitempty"`
 	Violations  Violations  `json:"violations"`
-	// LastError is the newest answer that was not a success; empty if none.
+	// LastError is the error of the most recent failed attempt, if any.
 	LastError string `json:"lastError,omitempty"`
-	// Total is everything since New; Phases divides it.
+	// Total covers everything since New; Phases breaks it down.
 	Total  PhaseStats   `json:"total"`
 	Phases []PhaseStats `json:"phases"`
 }
@@ -45,11 +45,11 @@ func (s Stats) Phase(name string) *PhaseStats {
 	return nil
 }
 
-// PhaseStats is what happened between two marks.
+// PhaseStats holds the statistics of one phase.
 type PhaseStats struct {
 	Name    string         `json:"name"`
 	Started time.Time      `json:"started"`
-	Millis  Millis         `json:"millis"` // how long it was, or has been so far
+	Millis  Millis         `json:"millis"` // its duration, so far if it is current
 	Reads   OperationStats `json:"reads"`
 	Writes  OperationStats `json:"writes"`
 }
@@ -62,7 +62,7 @@ func (p *PhaseStats) LongestPause() Pause {
 	return p.Writes.Pause
 }
 
-// OperationStats is about the operations of one kind.
+// OperationStats holds the statistics of one kind of operation.
 type OperationStats struct {
 	Succeeded uint64 `json:"succeeded"` // operations; a write counts once it is acknowledged
 	// Refused and Unknown count attempts that did not succeed.
@@ -70,22 +70,21 @@ type OperationStats struct {
 	Unknown uint64 `json:"unknown"`
 	// Abandoned operations had not succeeded when Fill or Run was told to stop.
 	Abandoned uint64 `json:"abandoned"`
-	// Pause is the operation that took longest, retries included. It counts with
-	// its whole length for every phase that had at least a tenth of it, so that a
-	// pause across a mark is not made to look like two short ones.
+	// Pause is the slowest operation, including retries. It counts in full for every phase that covers at least a tenth
+	// of it, so that a pause across a phase boundary does not look like two short ones.
 	Pause Pause `json:"pause"`
 	// Gap is the longest time in which no worker had a success.
 	Gap     Pause   `json:"gap"`
 	Latency Latency `json:"latency"`
 }
 
-// Pause is a length of time and when it began.
+// Pause is a duration and its start time.
 type Pause struct {
 	Millis Millis    `json:"millis"`
 	At     time.Time `json:"at,omitzero"`
-	// Key is one that the operation was about; empty for a gap.
+	// Key is one of the operation's keys. It is empty for a gap.
 	Key string `json:"key,omitempty"`
-	// Setbacks are the first attempts of the operation that failed; empty if it only waited for its answer.
+	// Setbacks describes the operation's first failed attempts. It is empty if the operation only waited for a reply.
 	Setbacks string `json:"setbacks,omitempty"`
 }
 
@@ -99,8 +98,8 @@ type Latency struct {
 	Max  Millis `json:"max"`
 }
 
-// newHistogram holds 1 microsecond to an hour with two significant digits: 24
-// kB, small enough for every phase.
+// newHistogram returns a histogram from 1 microsecond to an hour with two significant digits. At 24 kB it is small
+// enough to have one per phase.
 func newHistogram() *hdr.Histogram { return hdr.New(1, time.Hour.Microseconds(), 2) }
 
 func latencyOf(h *hdr.Histogram) Latency {
@@ -110,10 +109,9 @@ func latencyOf(h *hdr.Histogram) Latency {
 
 // Verification is the result of reading every key back.
 type Verification struct {
-	// Acknowledged is the number of keys of which a write was acknowledged or
-	// seen, and which so must have a value.
+	// Acknowledged is the number of keys that must have a value, because a write was acknowledged or observed.
 	Acknowledged int `json:"acknowledged"`
-	// Read is the number of keys that were read back, out of all.
+	// Read is the number of keys that were read back, out of Keys.
 	Read int `json:"read"`
 	Keys int `json:"keys"`
 	// Lost is the number of keys without a value, or with one that is older than
@@ -124,24 +122,24 @@ type Verification struct {
 	// Late is the number of keys that hold a write of unknown outcome which came
 	// after a later one had been acknowledged.
 	Late int `json:"late"`
-	// Samples are the first of the lost, the wrong and the late.
+	// Samples are the first lost, wrong and late keys.
 	Samples []Violation `json:"samples,omitempty"`
-	// LastError says why not every key could be read; empty if all were.
+	// LastError is the reason why some keys could not be read, if any.
 	LastError string `json:"lastError,omitempty"`
 }
 
-// OK tells whether every key was read and every value was right.
+// OK reports whether every key was read and had a correct value.
 func (v *Verification) OK() bool { return v.Read == v.Keys && v.Lost == 0 && v.Wrong == 0 }
 
-// Account is all that there is to say at the end.
+// Report is the final result of a load.
 type Account struct {
 	OK           bool          `json:"ok"`
 	Verification *Verification `json:"verification"` // nil if the keys were not read back
 	Stats        Stats         `json:"stats"`
 }
 
-// NewAccount puts the two together. It is OK if no answer was ever wrong and the
-// keys were all read back and right; without a verification it is not.
+// NewReport combines statistics and a verification. The report is OK if there were no violations and v is non-nil and
+// OK.
 func NewAccount(s Stats, v *Verification) Account {
 	return Account{OK: v != nil && v.OK() && s.Violations.Total() == 0, Verification: v, Stats: s}
 }

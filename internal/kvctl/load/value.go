@@ -6,16 +6,14 @@ import (
 	"strconv"
 )
 
-// maxValueBytes is the largest value that a load writes: 64 MiB, the largest
-// that ringkv takes.
+// maxValueBytes is the largest value that a load writes, which is ringkv's limit.
 const maxValueBytes = 64 << 20
 
 // keyName returns the name of the i-th key.
 func keyName(prefix string, i int) string { return fmt.Sprintf("%s%08d", prefix, i) }
 
-// appendValue appends the value of one write: the sequence number and the key,
-// so that it can be judged without knowing where it was found, and a filler
-// that depends on both.
+// appendValue appends the value of one write. It contains the sequence number and the key, so that it can be checked in
+// isolation, followed by padding derived from both.
 //
 //	"17 load-5eed:00000042 rstuvwxyzabcd..."
 func appendValue(dst []byte, key string, seq uint64, size int) []byte {
@@ -30,9 +28,8 @@ func appendValue(dst []byte, key string, seq uint64, size int) []byte {
 	return dst
 }
 
-// parseValue returns the sequence number of a value of that key. It is false
-// for any value that appendValue did not make for this key and size, down to
-// the last byte. scratch is reused and returned.
+// parseValue returns the sequence number in a value. ok is false unless the value is exactly what appendValue produces
+// for this key and size. scratch is reused and returned.
 func parseValue(value []byte, key string, size int, scratch []byte) (seq uint64, ok bool, _ []byte) {
 	digits, _, found := bytes.Cut(value, []byte{' '})
 	if !found || len(digits) == 0 || len(digits) > 19 || digits[0] == '0' {

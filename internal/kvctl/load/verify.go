@@ -6,10 +6,9 @@ import (
 	"time"
 )
 
-// Verify reads every key back and says what is missing. It may be called while
-// Run is under way: each worker rests while its keys are read. It tries until
-// every key was read or ctx ends; what could not be read then is neither lost
-// nor right, and shows as Read being less than Keys.
+// Verify reads back and checks every key. It may be called during Run, in which case each worker pauses while its keys
+// are read. It retries until all keys are read or ctx is done. Unread keys count as neither lost nor correct, and leave
+// Read less than Keys.
 func (l *Load) Verify(ctx context.Context) *Verification {
 	v := &verifier{load: l, result: Verification{Keys: l.options.Keys}}
 	var all sync.WaitGroup
@@ -28,8 +27,7 @@ type verifier struct {
 
 func (v *verifier) verify(ctx context.Context, w *worker) {
 	o := v.load.options
-	// Neither of the worker's own connections: what a connection remembers shall
-	// not matter.
+	// Use a new connection, so that per-connection state cannot affect the result.
 	c := &client{addresses: v.load.addresses, home: w.index + 2, timeout: o.Timeout, login: o.Login}
 	defer c.close()
 	w.turn.Lock()
@@ -48,7 +46,7 @@ func (v *verifier) verify(ctx context.Context, w *worker) {
 	}
 }
 
-// readBack reads and judges the batch, or returns why it could not.
+// readBack reads and checks a batch of keys, retrying until ctx is done.
 func (v *verifier) readBack(ctx context.Context, w *worker, c *client, batch []*operation) error {
 	var wait backoff
 	for {

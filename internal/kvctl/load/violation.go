@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Kind is what an operation does.
+// Kind is the type of an operation.
 type Kind string
 
 // The kinds of operations.
@@ -16,38 +16,37 @@ const (
 	Write Kind = "write"
 )
 
-// Fault is a way in which an answer can be wrong.
+// Fault classifies an incorrect reply.
 type Fault string
 
-// The faults. FaultOlder is a stale read when it was seen on the way, and a lost
-// write when it is there at the end.
+// The faults. FaultOlder is a stale read if seen during the run, and a lost write if seen in the final verification.
 const (
 	FaultOlder   Fault = "older"   // no value, or one that a later acknowledged or seen write had replaced
 	FaultRefused Fault = "refused" // the value of a write that the server had refused
 	FaultForeign Fault = "foreign" // a value that was never written to this key
 
-	// FaultLate is none, but looks like one: a write of unknown outcome that was
-	// seen after a later one had been acknowledged.
+	// FaultLate is legal but suspicious: a write with an unknown outcome was observed after a later write had been
+	// acknowledged.
 	FaultLate Fault = "late"
 )
 
-// Violation is one answer that no linearizable store can give, or a late arrival.
+// Violation is a reply that no linearizable store could give, or a late arrival.
 type Violation struct {
 	Fault   Fault     `json:"fault"`
 	Key     string    `json:"key"`
-	Address string    `json:"address"` // of the node that gave the answer
+	Address string    `json:"address"` // of the node that replied
 	At      time.Time `json:"at"`
-	// Expected are the sequence numbers that would have been right: the last
-	// one known, then those of unknown outcome. 0 means no value.
+	// Expected lists the valid sequence numbers: the last known write, then the writes with an unknown outcome. 0 means
+	// no value.
 	Expected []uint64 `json:"expected"`
 	// Found is the value as it was read, shortened; "(none)" if there was none.
 	Found string `json:"found"`
-	// History is what happened to the key lately, if it has had trouble before;
-	// oldest first, this read last.
+	// History lists the key's recent events, oldest first and ending with this read. It is empty if no attempt on the
+	// key has failed.
 	History []string `json:"history,omitempty"`
 }
 
-// String is a sentence for people.
+// String returns a human-readable description.
 func (v Violation) String() string {
 	want := make([]string, len(v.Expected))
 	for i, seq := range v.Expected {
@@ -59,7 +58,7 @@ func (v Violation) String() string {
 	return fmt.Sprintf("%s at %s: expected %s, found %s (%s)", v.Key, v.Address, strings.Join(want, " or "), v.Found, v.Fault)
 }
 
-// Violations counts wrong answers and keeps the first of them.
+// Violations counts incorrect replies and keeps the first few.
 type Violations struct {
 	Older   uint64 `json:"older"`
 	Refused uint64 `json:"refused"`
@@ -68,10 +67,10 @@ type Violations struct {
 	Samples []Violation `json:"samples,omitempty"`
 }
 
-// Total is the number of wrong answers.
+// Total returns the number of incorrect replies.
 func (v *Violations) Total() uint64 { return v.Older + v.Refused + v.Foreign }
 
-// maxSamples bounds what is kept of a run in which everything is wrong.
+// maxSamples limits the number of violations that are kept.
 const maxSamples = 10
 
 func (v *Violations) add(n Violation) {
@@ -94,7 +93,7 @@ func addSample(samples []Violation, n Violation) []Violation {
 	return append(samples, n)
 }
 
-// shorten makes a value fit into a message.
+// shorten quotes a value for a message, truncating it if it is long.
 func shorten(value []byte) string {
 	const most = 60
 	if len(value) <= most {

@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// worker is one client. It owns the keys whose index is its own, modulo the
-// number of workers.
+// worker is one client. It owns the keys whose index modulo the number of workers equals its own.
 type worker struct {
 	load    *Load
 	index   int
@@ -19,20 +18,20 @@ type worker struct {
 	scratch []byte
 	written atomic.Int64 // keys with a value
 
-	// turn is held during one operation (or one pipeline of them), so that Verify
-	// finds registers at rest. It guards the fields below.
+	// opMu is held for the duration of an operation or pipeline, so that Verify sees no operation in flight. It guards
+	// the fields below.
 	turn      sync.Mutex
 	registers []register // of the keys index, index+workers, ...
-	chosen    []uint64   // the round in which a key was last chosen, same order
+	chosen    []uint64   // for each register, the round in which it was last chosen
 	round     uint64
 	history   history
 
-	// began is about the operations under way, for Stats.
+	// current describes the operations in flight, for Stats.
 	mu    sync.Mutex
 	began underWay // zero time if none; guarded by mu
 }
 
-// operation is one thing that a worker wants done.
+// operation is one read or write, including its retries.
 type operation struct {
 	attempt
 	register int // index into registers
@@ -43,8 +42,8 @@ type operation struct {
 func newWorker(l *Load, index int) *worker {
 	o := l.options
 	count := (o.Keys - index + o.Workers - 1) / o.Workers
-	// Reads and writes go to different nodes, where there are several: a node
-	// that serves old data is not noticed by those who write through it.
+	// Send reads and writes to different nodes if possible, because a client that writes through a node would not
+	// notice that it serves stale data.
 	return &worker{
 		load:      l,
 		index:     index,
@@ -99,9 +98,8 @@ func (w *worker) run(ctx context.Context) {
 	}
 }
 
-// do does one operation on each of the registers and tries until all have
-// succeeded or ctx ends. An attempt that was begun is always waited for: its
-// answer counts.
+// do performs one operation on each register, retrying until all succeed or ctx is done. It always waits for an attempt
+// in flight, because the reply matters to the checker.
 func (w *worker) do(ctx context.Context, kind Kind, registers []int) {
 	w.turn.Lock()
 	defer w.turn.Unlock()
@@ -152,8 +150,7 @@ func (w *worker) prepare(kind Kind, ops []*operation) {
 	}
 }
 
-// settle notes the outcomes of a round in the registers and returns the
-// operations that are still to be done.
+// recordRound applies the outcomes of a round to the registers and returns the operations that must be retried.
 func (w *worker) settle(n round, address string, ops []*operation) []*operation {
 	var rest []*operation
 	for _, op := range ops {
@@ -218,15 +215,14 @@ func attemptsOf(ops []*operation) []*attempt {
 	return as
 }
 
-// backoff spaces retries: 1 ms at first, doubling to 50 ms, so that it adds
-// little to the pauses that it is there to measure.
+// backoff spaces retries from 1 ms, doubling up to 50 ms, so that it adds little to the pauses being measured.
 type backoff struct {
 	next    time.Duration
 	dialled int // failed connections in a row
 }
 
-// pause waits and reports whether to try again; false means that ctx ended. An
-// address that refuses a connection costs nothing while there are others.
+// pause waits before a retry and returns false if ctx is done. After a failed connection it waits only once every
+// address has been tried.
 func (b *backoff) pause(ctx context.Context, connected bool, book *addressBook) bool {
 	if !connected {
 		addresses, _ := book.get()

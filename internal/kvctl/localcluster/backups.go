@@ -8,17 +8,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Backups says where the backups of a cluster go, when they are made, and how its nodes get
-// in there.
+// Backups configures the location, schedule and credentials of a cluster's backups.
 type Backups struct {
 	cluster.Backups
-	// Credentials is a folder with files as a mounted Secret has them; empty: the nodes find
-	// some in their environment. It has no meaning for nodes that somebody else starts.
+	// Credentials is a directory laid out like a mounted Secret. If empty, nodes take credentials from their
+	// environment. It is ignored for external nodes.
 	Credentials string `json:"credentials,omitempty"`
 }
 
-// backupEnvironment tells a node its credentials for backups, and whether to expect a restore. Builds that know no
-// backups ignore it.
+// backupEnvironment returns the environment variables that give a node its backup credentials and tell it to expect a
+// restore. Versions without backup support ignore them.
 func (w *wish) backupEnvironment() (variables []string) {
 	if b := w.Backups; b != nil && b.Credentials != "" {
 		variables = append(variables, "RINGKV_BACKUP_CREDENTIALS="+b.Credentials)
@@ -32,8 +31,8 @@ func (w *wish) backupEnvironment() (variables []string) {
 	return variables
 }
 
-// makeFolder makes the folder for the backups of nodes on this machine. Elsewhere one that is
-// missing is a volume that is not mounted, and nobody should write where it belongs.
+// createDir creates the backup directory for nodes on this machine. Nodes do not create it themselves, because
+// elsewhere a missing directory means an unmounted volume, whose mount point must not be written to.
 func (b *Backups) makeFolder() error {
 	if u, err := url.Parse(b.Place.URL); err == nil && u.Scheme == "file" {
 		return os.MkdirAll(u.Path, 0o700)

@@ -14,8 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rpc"
 )
 
-// newCoordinator makes the coordinator, with its record and its log in the
-// folder.
+// newCoordinator creates a coordinator that keeps its record and its log in the cluster directory.
 func (c *Cluster) newCoordinator() (brain, io.Closer, error) {
 	log, err := os.OpenFile(filepath.Join(c.options.Dir, "coordinator.log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
 	if err != nil {
@@ -28,11 +27,11 @@ func (c *Cluster) newCoordinator() (brain, io.Closer, error) {
 	}), log, nil
 }
 
-// recordStore keeps the coordinator's record.
+// recordStore persists the coordinator's record.
 type recordStore struct {
 	*coordinator.FileStore
-	before      func() error // what comes first
-	requiresTLS *atomic.Bool // what the record says of it
+	before      func() error // called before each save
+	requiresTLS *atomic.Bool // updated from the record on each load
 }
 
 // Load implements coordinator.Store.
@@ -52,7 +51,7 @@ func (s *recordStore) Save(ctx context.Context, r *coordinator.Record) error {
 	return s.FileStore.Save(ctx, r)
 }
 
-// client returns the admin client of a peer address; connections are shared.
+// client returns the shared admin client for a peer address.
 func (c *Cluster) client(address string) *rpc.Client {
 	c.clientsMu.Lock()
 	defer c.clientsMu.Unlock()

@@ -15,22 +15,20 @@ import (
 	"syscall"
 )
 
-// oneCall sends every call on a connection of its own. On one that was kept, a
-// cluster that ended in between answers a change with an end of file, which does
-// not tell whether the change was made; a new connection is refused, which does.
+// noKeepAliveClient opens a new connection for every call. If the cluster has exited, a reused connection fails with
+// EOF, which leaves it unknown whether a change was applied, whereas a new connection is refused.
 var oneCall = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 
-// Client looks at, and changes, a Cluster that runs in another process.
+// Client inspects and changes a Cluster that runs in another process.
 type Client struct {
 	dir  string
 	info controlInfo
 }
 
-// ErrNotRunning means that no Cluster runs on the folder.
+// ErrNotRunning means that no Cluster is running in the directory.
 var ErrNotRunning = errors.New("no cluster is running")
 
-// Connect finds the Cluster that runs on dir. The error is ErrNotRunning if there
-// is none.
+// Connect returns a client for the Cluster running in dir, or ErrNotRunning if there is none.
 func Connect(dir string) (*Client, error) {
 	b, err := os.ReadFile(filepath.Join(dir, controlFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -46,29 +44,29 @@ func Connect(dir string) (*Client, error) {
 	return c, nil
 }
 
-// Status is Cluster.Status.
+// Status calls Cluster.Status.
 func (c *Client) Status(ctx context.Context) (Status, error) {
 	var s Status
 	err := c.do(ctx, http.MethodGet, "/status", nil, &s)
 	return s, err
 }
 
-// AddNode is Cluster.AddNode.
+// AddNode calls Cluster.AddNode.
 func (c *Client) AddNode(ctx context.Context, n NewNode) error {
 	return c.do(ctx, http.MethodPost, "/nodes", n, nil)
 }
 
-// RemoveNode is Cluster.RemoveNode.
+// RemoveNode calls Cluster.RemoveNode.
 func (c *Client) RemoveNode(ctx context.Context, name string) error {
 	return c.do(ctx, http.MethodPost, "/nodes/"+url.PathEscape(name)+"/leave", struct{}{}, nil)
 }
 
-// SetReplicationFactor is Cluster.SetReplicationFactor.
+// SetReplicationFactor calls Cluster.SetReplicationFactor.
 func (c *Client) SetReplicationFactor(ctx context.Context, n int) error {
 	return c.do(ctx, http.MethodPost, "/replication-factor", replicationFactor{n}, nil)
 }
 
-// Rebalance is Cluster.Rebalance.
+// Rebalance calls Cluster.Rebalance.
 func (c *Client) Rebalance(ctx context.Context) error {
 	return c.do(ctx, http.MethodPost, "/rebalance", struct{}{}, nil)
 }
@@ -85,7 +83,7 @@ func (c *Client) do(ctx context.Context, method, path string, body, into any) er
 	request.Header.Set("Authorization", "Bearer "+c.info.Token)
 	response, err := oneCall.Do(request)
 	if errors.Is(err, syscall.ECONNREFUSED) {
-		// The file is what a killed process left behind.
+		// The control file was left behind by a killed process.
 		return fmt.Errorf("%w in %s anymore: restart it with kvctl local --dir %s", ErrNotRunning, c.dir, c.dir)
 	}
 	if err != nil {

@@ -21,38 +21,37 @@ import (
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
-// Cluster is a running or startable cluster in a folder. Its methods are safe
-// for concurrent use.
+// Cluster is a local cluster stored in a directory. Its methods are safe for concurrent use.
 type Cluster struct {
 	options Options
 	log     *slog.Logger
 	lock    io.Closer
 	brain   brain
-	// brainLog is where the brain writes every step that it makes.
+	// plannerLog is the file to which the coordinator logs its steps.
 	brainLog io.Closer
-	reporter reporter         // used by coordinate alone
-	restore  *cluster.Restore // what a new cluster begins with; used by coordinate alone
-	woken    chan struct{}    // has room for one: something was wished
+	reporter reporter         // used only by coordinate
+	restore  *cluster.Restore // backup to bootstrap from; used only by coordinate
+	woken    chan struct{}    // capacity 1; requests a coordinator pass
 
 	mu        sync.Mutex
-	wish      *wish               // never nil; replaced, not changed; guarded by mu
-	kept      bool                // wish is on disk; guarded by mu
-	changes   uint64              // counts changes of wish; guarded by mu
-	processes map[string]*process // by seat; guarded by mu
-	removing  map[string]bool     // seats that are past changing one's mind; guarded by mu
-	stopping  bool                // no process is started any more; guarded by mu
-	pass      pass                // the last one; guarded by mu
+	wish      *wish               // never nil; replaced, not mutated; guarded by mu
+	kept      bool                // desired is on disk; guarded by mu
+	changes   uint64              // incremented when desired changes; guarded by mu
+	processes map[string]*process // by member name; guarded by mu
+	removing  map[string]bool     // members whose removal cannot be canceled; guarded by mu
+	stopping  bool                // no more processes may start; guarded by mu
+	pass      pass                // the latest pass; guarded by mu
 
-	identity    *pki.Watched // of the coordinator; nil: it has no certificate
-	requiresTLS atomic.Bool  // nodes talk with TLS only, as the record says
-	password    string       // of a closed cluster; empty: it is open
-	passwordSet bool         // the nodes know it; used by coordinate alone
+	identity    *pki.Watched // the coordinator's certificate, or nil
+	requiresTLS atomic.Bool  // the record requires TLS between peers
+	password    string       // empty unless the cluster is secured
+	passwordSet bool         // the nodes have the password; used only by coordinate
 
 	clientsMu sync.Mutex
 	clients   map[string]*rpc.Client // by peer address; guarded by clientsMu
 }
 
-// brain is the coordinator as a Cluster uses it.
+// planner is the part of the coordinator that a Cluster uses.
 type brain interface {
 	SetSpec(coordinator.Spec)
 	Run(ctx context.Context)
@@ -60,23 +59,23 @@ type brain interface {
 	Tick(ctx context.Context) (coordinator.Result, error)
 }
 
-// pass is what one look at the cluster brought.
+// pass is the outcome of one coordinator pass.
 type pass struct {
-	changes uint64              // of the wish that it was about
+	changes uint64              // version of the desired state that it used
 	result  *coordinator.Result // nil before the first pass
 	err     error
 }
 
 const lockFile = "lock"
 
-// Open takes the folder, and makes a new cluster in it if there is none. Nothing
-// runs yet. Close must be called in the end.
+// Open locks the cluster directory and creates a new cluster in it if there is none. It starts no processes. The caller
+// must call Close.
 func Open(o Options) (*Cluster, error) {
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
 	}
-	if !exists(filepath.Join(o.Dir, lockFile)) { // before there is a folder with nothing in it
+	if !exists(filepath.Join(o.Dir, lockFile)) { // validate first, so that a failure leaves no empty directory
 		w, err := o.newWish()
 		if err == nil {
 			err = w.checkPorts(o.Port)
@@ -156,7 +155,7 @@ func (c *Cluster) open() error {
 	return nil
 }
 
-// Close gives the folder free. Run must have returned.
+// Close releases the cluster directory. Run must have returned.
 func (c *Cluster) Close() error {
 	for _, client := range c.clients {
 		client.Close()
@@ -164,7 +163,7 @@ func (c *Cluster) Close() error {
 	return errors.Join(c.brainLog.Close(), c.lock.Close())
 }
 
-// spec is the wish in the coordinator's words.
+// spec converts a desired state to a coordinator spec.
 func (c *Cluster) spec(w *wish) coordinator.Spec {
 	s := coordinator.Spec{
 		ReplicationFactor:  w.ReplicationFactor,
@@ -193,8 +192,8 @@ func (c *Cluster) spec(w *wish) coordinator.Spec {
 	return s
 }
 
-// Run starts all nodes and coordinates them until ctx ends; then it stops them
-// and returns when they are gone. It is called once.
+// Run starts all nodes and coordinates them until ctx is done, then stops them and waits for them to exit. It may be
+// called only once.
 func (c *Cluster) Run(ctx context.Context) error {
 	stopControl, err := c.serveControl()
 	if err != nil {
@@ -205,7 +204,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	if err := c.startAll(); err != nil {
 		return err
 	}
-	// The heartbeats end with this function, not later.
+	// Stop the heartbeats before returning.
 	ctx, cancel := context.WithCancel(ctx)
 	var background sync.WaitGroup
 	defer background.Wait()
@@ -235,7 +234,7 @@ func (c *Cluster) startAll() error {
 	return nil
 }
 
-// startNode starts the process of a seat. The caller holds mu.
+// startNode starts a member's process. The caller must hold mu.
 func (c *Cluster) startNode(s seat) error {
 	if c.stopping {
 		return errors.New("the cluster is stopping")
@@ -280,10 +279,10 @@ func (c *Cluster) stopAll() {
 // tickTimeout bounds one pass.
 const tickTimeout = 10 * time.Second
 
-// coordinate looks, decides and acts until ctx ends.
+// coordinate runs coordinator passes until ctx is done.
 func (c *Cluster) coordinate(ctx context.Context) {
 	for {
-		var again <-chan time.Time // never, if only a change makes it worth while
+		var again <-chan time.Time // nil if only a change should trigger a pass
 		if after := c.tick(ctx); after > 0 {
 			again = time.After(after)
 		}
@@ -297,8 +296,7 @@ func (c *Cluster) coordinate(ctx context.Context) {
 	}
 }
 
-// tick does one pass and returns when to do the next one; 0 means when something
-// has changed.
+// tick runs one pass and returns the delay until the next one, or 0 to wait for a change.
 func (c *Cluster) tick(ctx context.Context) time.Duration {
 	c.mu.Lock()
 	w, changes := c.wish, c.changes
@@ -309,7 +307,7 @@ func (c *Cluster) tick(ctx context.Context) time.Duration {
 	defer cancel()
 	result, err := c.brain.Tick(passCtx)
 	if ctx.Err() != nil {
-		return 0 // the end
+		return 0 // shutting down
 	}
 	if err != nil {
 		c.log.Error("coordinator pass failed", "error", err)
@@ -332,15 +330,14 @@ func (c *Cluster) tick(ctx context.Context) time.Duration {
 	return result.RequeueAfter
 }
 
-// remove takes a node away that the coordinator has proved to be empty and
-// replaced: its process, its folder, its seat, in this order, so that a crash in
-// between leaves a seat that is removed again. Of an external node only the seat is
-// ours to take.
+// remove removes a node that the coordinator has proved to be drained. It stops the process, deletes the directory and
+// only then drops the member, so that the removal is repeated after a crash. For an external node it only drops the
+// member.
 func (c *Cluster) remove(r coordinator.Removal, changes uint64) error {
 	c.mu.Lock()
 	if changes != c.changes {
 		c.mu.Unlock()
-		return nil // the proof is about an earlier wish: the next pass has one about this
+		return nil // the proof is for an older desired state; the next pass renews it
 	}
 	c.removing[r.Seat] = true
 	p, external := c.processes[r.Seat], c.wish.External
@@ -367,7 +364,7 @@ func (c *Cluster) remove(r coordinator.Removal, changes uint64) error {
 	return nil
 }
 
-// commit makes next the wish, on disk first. The caller holds mu.
+// commit persists next and makes it the desired state. The caller must hold mu.
 func (c *Cluster) commit(next *wish) error {
 	if err := next.save(c.options.Dir); err != nil {
 		return err
@@ -378,9 +375,8 @@ func (c *Cluster) commit(next *wish) error {
 	return nil
 }
 
-// keepWish writes the wish of a new cluster to disk. The cluster begins with the
-// coordinator's first record, and this comes just before: a start that got no further
-// decides nothing about the next one.
+// persistState writes the desired state of a new cluster to disk. It runs just before the coordinator's first record
+// creates the cluster, so that a start that fails earlier does not constrain the next one.
 func (c *Cluster) keepWish() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -395,6 +391,6 @@ func (c *Cluster) keepWish() error {
 func (c *Cluster) wake() {
 	select {
 	case c.woken <- struct{}{}:
-	default: // it is to wake already
+	default: // a wakeup is already pending
 	}
 }

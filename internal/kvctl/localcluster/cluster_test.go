@@ -16,13 +16,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// script is a brain that says what the test wants.
+// fakePlanner is a planner whose results the test controls.
 type script struct {
 	changed chan struct{}
 	mu      sync.Mutex
 	spec    coordinator.Spec                                   // guarded by mu
 	decide  func(spec coordinator.Spec, r *coordinator.Result) // guarded by mu
-	during  func()                                             // called once, in a pass in which a seat is leaving; guarded by mu
+	during  func()                                             // called once, during a pass with a leaving member; guarded by mu
 }
 
 func (s *script) SetSpec(spec coordinator.Spec) {
@@ -73,7 +73,7 @@ func (s *script) seats() (wanted, leaving []string) {
 	return wanted, leaving
 }
 
-// removeLeaving says that every leaving seat may go.
+// removeLeaving marks every leaving member as removable.
 func removeLeaving(spec coordinator.Spec, r *coordinator.Result) {
 	for _, seat := range spec.Seats {
 		if !seat.Wanted {
@@ -88,7 +88,7 @@ type running struct {
 	stop  func()
 }
 
-// run opens and runs a cluster of fake nodes with a scripted brain.
+// run opens and runs a cluster of fake nodes with a fakePlanner.
 func run(t *testing.T, o Options) *running {
 	t.Helper()
 	t.Setenv(fakeNode, "polite")
@@ -210,7 +210,7 @@ func TestWishesFromAnotherProcessAreGrantedAndKept(t *testing.T) {
 		require.Error(t, refused)
 	}
 
-	// The wish outlives the process, and so does what is half done.
+	// The desired state, including unfinished changes, survives a restart.
 	r.stop()
 	require.ErrorIs(t, client.AddNode(ctx, NewNode{Name: "n5"}), ErrNotRunning)
 	_, err = Connect(dir)
@@ -252,7 +252,7 @@ func TestNodeGoesOnlyWhenTheCoordinatorHasProvedThatItMay(t *testing.T) {
 func TestProofAboutAnEarlierWishRemovesNothing(t *testing.T) {
 	r := run(t, Options{Dir: t.TempDir(), Nodes: 4, ReplicationFactor: 3})
 	pid := r.Status(t.Context()).Node("n4").PID
-	// In the middle of the pass that finds n4 removable, it is wanted again.
+	// Add n4 back during the pass that finds it removable.
 	kept := make(chan error, 1)
 	r.brain.mu.Lock()
 	r.brain.decide = removeLeaving
@@ -315,7 +315,7 @@ func TestAFailedStartDecidesNothingAboutTheNext(t *testing.T) {
 	require.NoDirExists(t, o.Dir)
 	require.Contains(t, holder(7000, "darwin"), "AirPlay")
 
-	// Nor does one whose nodes ran but never made a cluster.
+	// A start whose nodes ran but never bootstrapped persists nothing either.
 	o.Port, err = FreePort(3)
 	require.NoError(t, err)
 	for _, nodes := range []int{1, 3} {
@@ -323,7 +323,7 @@ func TestAFailedStartDecidesNothingAboutTheNext(t *testing.T) {
 		c, err := Open(o)
 		require.NoError(t, err)
 		require.Equal(t, nodes, c.Shape().Nodes)
-		if nodes == 3 { // it begins
+		if nodes == 3 { // this time the cluster bootstraps
 			require.NoError(t, (&recordStore{coordinator.NewFileStore(filepath.Join(o.Dir, "coordinator.json")), c.keepWish, new(atomic.Bool)}).Save(t.Context(), &coordinator.Record{Version: "0"}))
 		}
 		require.NoError(t, c.Close())

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// The control port lets other processes of the same user look at a running
-// Cluster and change it:
+// controlFile advertises the control port, through which other processes of the same user inspect and change a running
+// Cluster:
 //
 //	GET  /status
 //	POST /nodes               {"name": "n4", "zone": "", "port": 0, "address": ""}
@@ -22,9 +22,8 @@ import (
 //	POST /replication-factor  {"value": 2}
 //	POST /rebalance
 //
-// It listens on loopback, and every request must carry the token that only the
-// owner of the folder can read. A socket file would need no token, but its path
-// must be shorter than many folders' names.
+// The port listens on loopback, and every request must carry a token that only the directory's owner can read. A Unix
+// socket would need no token, but many directory paths exceed the length limit of a socket path.
 
 const controlFile = "control.json"
 
@@ -33,7 +32,7 @@ type controlInfo struct {
 	PID     int    `json:"pid"`
 	Address string `json:"address"`
 	Token   string `json:"token"`
-	Peers   *Peers `json:"peers,omitempty"` // by what nodes let their coordinator in
+	Peers   *Peers `json:"peers,omitempty"` // the coordinator's credentials for the nodes
 }
 
 type replicationFactor struct {
@@ -44,10 +43,10 @@ type controlError struct {
 	Error string `json:"error"`
 }
 
-// maxControlBody bounds a request.
+// maxControlBody limits the size of a request body.
 const maxControlBody = 64 << 10
 
-// serveControl returns a function that ends the service.
+// serveControl starts the control server and returns a function that stops it.
 func (c *Cluster) serveControl() (stop func(), err error) {
 	listener, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
 	if err != nil {
@@ -109,7 +108,7 @@ func (c *Cluster) controlHandler() http.Handler {
 	return mux
 }
 
-// wishHandler decodes a body and grants or refuses a wish.
+// changeHandler returns a handler that decodes a request body and applies or rejects the change.
 func wishHandler[T any](grant func(*http.Request, T) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var body T
@@ -128,5 +127,5 @@ func wishHandler[T any](grant func(*http.Request, T) error) http.HandlerFunc {
 func writeJSON(w http.ResponseWriter, status int, value any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(value) // the caller is gone
+	_ = json.NewEncoder(w).Encode(value) // fails only if the client disconnected
 }

@@ -1,26 +1,22 @@
-// Package localcluster runs a whole cluster on one machine: it starts kvnode
-// processes, starts them again when they die, and runs the coordinator in its
-// own process. It is to kvctl what the operator is to Kubernetes, with the same
-// coordinator making the same decisions.
+// Package localcluster runs a complete cluster on one machine. It starts kvnode processes, restarts them when they
+// exit, and runs the coordinator in-process. It plays the role for kvctl that the operator plays in Kubernetes, with
+// the same coordinator making the same decisions.
 //
-// # The folder
+// # Directory layout
 //
-//	D/lock              held while a Cluster runs on D
-//	D/cluster.json      what is wanted: nodes, replication factor; there once the cluster began
-//	D/coordinator.json  the coordinator's record: the cluster's ID and map
-//	D/coordinator.log   every step that the coordinator made
-//	D/control.json      where the running Cluster listens for commands, and its token
-//	D/secure/           password and certificates of a closed cluster; only its owner can read them
+//	D/lock              held while a Cluster runs in D
+//	D/cluster.json      desired state (nodes, replication factor); written at bootstrap
+//	D/coordinator.json  the coordinator's record: cluster ID and map
+//	D/coordinator.log   log of the coordinator's steps
+//	D/control.json      address and token of the control port
+//	D/secure/           password and certificates of a secured cluster; readable only by the owner
 //	D/<node>/data       the node's volume
-//	D/<node>/node.log   what the node printed
+//	D/<node>/node.log   the node's output
 //
-// Everything in D but control.json survives: a Cluster opened on the same D is
-// the same cluster, with the same data.
+// Everything except control.json persists, so reopening D yields the same cluster with the same data.
 //
-// # What ends with what
+// # Shutdown
 //
-// Stopping a Cluster stops its nodes and waits for them. On Linux the kernel
-// kills the nodes if the supervising process dies without a word, so that none
-// is left behind to hold the ports. A node that is killed loses nothing that it
-// acknowledged.
+// Stopping a Cluster stops its nodes and waits for them. On Linux the kernel kills the nodes if the supervising process
+// dies, so that no orphan keeps the ports. A killed node loses no acknowledged writes.
 package localcluster

@@ -11,25 +11,25 @@ import (
 	"syscall"
 )
 
-// host is where all nodes listen. A local cluster has no access control, so it
-// does not listen on the network.
+// host is the address on which all nodes listen. A local cluster has no access control by default, so it stays on
+// loopback.
 const host = "127.0.0.1"
 
-// The ports of a node, from its RESP port on. Nodes are portsPerNode apart.
+// Offsets of a node's ports from its RESP port. Consecutive nodes are portsPerNode apart.
 const (
 	respOffset = iota
 	peerOffset
 	metricsOffset
 	httpOffset
 	clusterOffset
-	portsUsed    // of portsPerNode
+	portsUsed    // number of ports in use
 	portsPerNode = 10
 )
 
-// MaxNodes is how many nodes a local cluster can have.
+// MaxNodes is the maximum number of nodes in a local cluster.
 const MaxNodes = 100
 
-// Addresses are where a node listens, as host:port.
+// Addresses are a node's listen addresses, as host:port.
 type Addresses struct {
 	RESP    string `json:"resp"`              // plain Redis clients: base + 10*slot
 	Peer    string `json:"peer"`              // other nodes and the coordinator: + 1
@@ -56,8 +56,8 @@ func addressesFrom(first int) Addresses {
 
 func firstPort(base, slot int) int { return base + portsPerNode*slot }
 
-// checkPorts tells which port of a node is taken, if any, before its process
-// finds out. first is the node's first port.
+// checkPorts returns an error if one of a node's ports, starting at first, is in use. This catches conflicts before the
+// process starts.
 func checkPorts(first int, name string) error {
 	for p := first; p < first+portsUsed; p++ {
 		listener, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(p)))
@@ -72,7 +72,7 @@ func checkPorts(first int, name string) error {
 	return nil
 }
 
-// holder is who probably has a port.
+// likelyPortOwner describes the program that is probably using a port.
 func holder(port int, system string) string {
 	if system == "darwin" && (port == 5000 || port == 7000) {
 		return "another program, probably the macOS AirPlay Receiver"
@@ -80,7 +80,7 @@ func holder(port int, system string) string {
 	return "another program"
 }
 
-// freePorts names ports for that many nodes that are free at the moment.
+// freePorts suggests a currently free base port for the given number of nodes, for use in error messages.
 func freePorts(nodes int) string {
 	port, err := FreePort(nodes)
 	if err != nil {
@@ -89,14 +89,14 @@ func freePorts(nodes int) string {
 	return strconv.Itoa(port)
 }
 
-// blockPorts is how far apart FreePort puts clusters: ten nodes have room in a block.
+// blockPorts is the size of the port blocks that FreePort allocates. A block fits ten nodes.
 const blockPorts = portsPerNode * MaxNodes / 10
 
-// FreePort returns a base port whose ports are all free for that many nodes. No other call gets them for as long as this
-// process lives, in whichever process it is.
+// FreePort returns a base port with enough free ports for the given number of nodes. The ports stay reserved against
+// other calls, in any process, until this process exits.
 func FreePort(nodes int) (int, error) {
-	// Below the range that Linux takes for outgoing connections (32768), so that
-	// none of them gets in the way later.
+	// Stay below Linux's ephemeral port range, which starts at 32768, so that outgoing connections cannot take the
+	// ports later.
 	const first, last = 17000, 32000
 next:
 	for base := first; base+portsPerNode*nodes < last; base += blockPorts {
@@ -118,14 +118,14 @@ next:
 	return 0, fmt.Errorf("cannot find %d consecutive free ports between %d and %d", portsPerNode*nodes, first, last)
 }
 
-// claimed are the listeners that mark blocks as taken. They are never closed, or the garbage collector would.
+// claimed holds the listeners that reserve blocks, so that the garbage collector does not close them.
 var claimed struct {
 	sync.Mutex
 	listeners []net.Listener
 }
 
-// claim marks all blocks that a cluster reaches into, each by its first node's last port, which no node uses. It looks at no
-// port of a block that is taken: another process may be about to listen there.
+// claim reserves every block that a cluster needs by listening on the last port of the block's first node, which nodes
+// do not use. It probes no other port of a reserved block, because another process may be about to listen there.
 func claim(base, nodes int) (claims []net.Listener, ok bool) {
 	for block := base; block < firstPort(base, nodes); block += blockPorts {
 		l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(block+portsPerNode-1)))
@@ -140,12 +140,11 @@ func claim(base, nodes int) (claims []net.Listener, ok bool) {
 
 func release(claims []net.Listener) {
 	for _, l := range claims {
-		_ = l.Close() // nobody has connected
+		_ = l.Close() // never accepted a connection
 	}
 }
 
-// nodeName is what a node may be called: it is the name of a folder and of a
-// seat.
+// nodeName matches valid node names, which are also used as directory and member names.
 var nodeName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,40}[a-z0-9])?$`)
 
 func checkName(name string) error {
@@ -155,8 +154,7 @@ func checkName(name string) error {
 	return nil
 }
 
-// slotOf is the slot that a name asks for: n1 has slot 0, n2 slot 1, and so on.
-// False for other names.
+// slotOf returns the slot implied by a name: 0 for n1, 1 for n2, and so on. It returns false for other names.
 func slotOf(name string) (int, bool) {
 	if len(name) < 2 || name[0] != 'n' || name[1] == '0' {
 		return 0, false

@@ -14,8 +14,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rpc"
 )
 
-// fakeNode in the environment makes the test binary play the part of kvnode: the
-// supervisor is tested with real processes.
+// TestMain makes the test binary act as kvnode if fakeNode is set in the environment, so that the supervisor is tested
+// with real processes.
 const fakeNode = "RINGKV_TEST_FAKE_NODE"
 
 func TestMain(m *testing.M) {
@@ -39,8 +39,7 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// serveFake answers to the coordinator and to health checks, if the command line
-// says where.
+// serveFake serves the admin API and health checks on the ports given on the command line, if any.
 func serveFake() {
 	flags := flag.NewFlagSet("kvnode", flag.ExitOnError)
 	flags.String("dir", "", "")

@@ -6,8 +6,7 @@ import (
 	"strconv"
 )
 
-// nodeFlags is the command line of a seat's kvnode. dir is the seat's folder, first
-// its first port.
+// nodeFlags returns the kvnode command line for a member whose directory is dir and whose first port is first.
 func nodeFlags(dir string, first int, s seat) []string {
 	at := func(offset int) string { return strconv.Itoa(first + offset) }
 	flags := []string{
@@ -25,8 +24,8 @@ func nodeFlags(dir string, first int, s seat) []string {
 	return flags
 }
 
-// nodeEnvironment has the ports that not every build of kvnode serves: in the
-// environment it ignores what it does not know.
+// nodeEnvironment configures the ports that older versions of kvnode lack. Unlike unknown flags, unknown environment
+// variables are ignored.
 func nodeEnvironment(first int) []string {
 	return []string{
 		fmt.Sprintf("RINGKV_HTTP_PORT=%d", first+httpOffset),

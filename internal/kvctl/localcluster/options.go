@@ -13,50 +13,48 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Options say what cluster to run. Those of the first group count only for a new
-// folder: an existing one knows its own.
+// Options configures a Cluster. The first group of fields applies only to a new cluster; an existing one uses its
+// stored values.
 type Options struct {
 	Nodes             int         // n1, n2, ...; 0 means 3
 	ReplicationFactor int         // 0 means 3, or Nodes if that is less
 	Partitions        int         // a power of two; 0 means coordinator.FirstPartitions
-	Databases         ring.Layout // which databases are whole
+	Databases         ring.Layout // which databases are single-partition
 	VirtualNodes      int         // 0 means 128
-	Zones             []string    // given to nodes in turn; empty means no zones
-	// Seeds are nodes that somebody else starts, and stops in the end: the Cluster
-	// coordinates them and no more. Binary, Nodes, Zones and Port have no meaning
-	// then. Empty means that the Cluster runs its nodes itself.
+	Zones             []string    // assigned to nodes round-robin; may be empty
+	// Seeds are external nodes, which the Cluster coordinates but neither starts nor stops. If any are given, Binary,
+	// Nodes, Zones and Port are ignored. Otherwise the Cluster runs its own nodes.
 	Seeds []NewNode
 
-	// Secure closes the cluster: it gets a password and certificates, which lie in its folder.
-	// A folder that has them keeps them.
+	// Secure generates a password and certificates and stores them in the cluster directory. Once secured, a cluster
+	// stays secured.
 	Secure bool
-	// Peers is the coordinator's certificate for Seeds; nil: nodes are talked to without TLS.
+	// Peers is the coordinator's certificate for connecting to Seeds. If nil, connections do not use TLS.
 	Peers *Peers
 
-	// Restore is what a new cluster begins with; nil: with nothing.
+	// Restore is the backup from which a new cluster is bootstrapped. If nil, it starts empty.
 	Restore *Restore
-	// Backups replaces what the folder knows about backups; nil: that is kept.
+	// Backups, if not nil, replaces the stored backup settings.
 	Backups *Backups
 
-	// Dir is the cluster's folder, made if missing. Required.
+	// Dir is the cluster directory, which is created if missing. Required.
 	Dir string
 	// Port is the RESP port of the first node; see Addresses for the others.
 	Port int
-	// Binary is the kvnode to run. Required, without Seeds.
+	// Binary is the path of kvnode. Required unless Seeds is set.
 	Binary string
-	// NodeFlags are given to every kvnode, after those of the cluster.
+	// NodeFlags are appended to the command line of every kvnode.
 	NodeFlags []string
-	// NoRestart leaves a node down that ended.
+	// NoRestart disables restarting nodes that exit.
 	NoRestart bool
-	// RestartDelay is how long a node that ended stays down; 0 means 1 s.
+	// RestartDelay is the delay before an exited node is restarted; 0 means 1 s.
 	RestartDelay time.Duration
 	// MaxConcurrentMoves is handed to the coordinator; 0 means its default.
 	MaxConcurrentMoves int
-	// CompactionOperations is after how many operations a partition's state is
-	// written as a snapshot; 0 means the nodes' default. It counts as long as the
-	// Cluster runs, also for an existing folder.
+	// CompactionOperations is the number of operations between snapshots of a partition; 0 means the nodes' default. It
+	// applies while the Cluster runs, even to an existing cluster.
 	CompactionOperations int64
-	// Logger gets what happens; nil means none.
+	// Logger receives events; nil discards them.
 	Logger *slog.Logger
 }
 
@@ -64,8 +62,8 @@ type Options struct {
 // drainTimeout.
 const stopGrace = 15 * time.Second
 
-// drainTimeout is how long a node tries to give its leaderships away when it is
-// stopped. A whole cluster stops at once, so mostly there is nobody to take them.
+// drainTimeout is how long a stopping node tries to transfer its leaderships. It is short because all nodes usually
+// stop together, leaving none to take over.
 const drainTimeout = time.Second
 
 func (o Options) withDefaults() (Options, error) {
@@ -104,7 +102,7 @@ func (o Options) withDefaults() (Options, error) {
 	return o, nil
 }
 
-// newWish is what a new folder begins with.
+// newState returns the initial desired state of a new cluster.
 func (o Options) newWish() (*wish, error) {
 	w := &wish{
 		Format:            wishFormat,
@@ -122,7 +120,7 @@ func (o Options) newWish() (*wish, error) {
 	return w, w.check()
 }
 
-// firstNodes are the nodes of a new cluster.
+// firstNodes returns the initial nodes of a new cluster.
 func (o Options) firstNodes() []NewNode {
 	if len(o.Seeds) > 0 {
 		return o.Seeds
@@ -137,9 +135,8 @@ func (o Options) firstNodes() []NewNode {
 	return nodes
 }
 
-// FindBinary returns the kvnode to run: the one that was named, or else the one
-// beside the running program, or else the one in PATH, or else the running program,
-// which is a node too if it is started under that name.
+// FindBinary returns the kvnode binary to run. In order of preference it is the named one, the one next to the running
+// executable, the one in PATH, or the running executable itself, which acts as a node when invoked as kvnode.
 func FindBinary(named string) (string, error) {
 	if named != "" {
 		path, err := exec.LookPath(named)
@@ -161,13 +158,13 @@ func FindBinary(named string) (string, error) {
 	return own, err
 }
 
-// Shape is what a folder knows about its cluster, whatever Options say.
+// Shape is a cluster's stored configuration, which takes precedence over Options.
 type Shape struct {
 	Nodes, ReplicationFactor, Partitions, VirtualNodes int
 	Databases                                          ring.Layout
 }
 
-// Shape returns what the cluster is wanted to be.
+// Shape returns the cluster's desired configuration.
 func (c *Cluster) Shape() Shape {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -16,7 +16,7 @@ func TestWhereThereIsNoKvnodeTheProgramIsOneItself(t *testing.T) {
 	require.Equal(t, own, found)
 }
 
-// TestFreePortGivesNoPortTwice: clusters of tests that run side by side would take each other's.
+// Clusters of concurrent tests must not get each other's ports.
 func TestFreePortGivesNoPortTwice(t *testing.T) {
 	one, err := FreePort(1)
 	require.NoError(t, err)

@@ -13,27 +13,26 @@ import (
 	"time"
 )
 
-// process keeps one program running until it is stopped.
+// process supervises one child process, restarting it until it is stopped.
 type process struct {
 	spec processSpec
-	stop chan struct{} // closed to end it
+	stop chan struct{} // closed to request a stop
 	once sync.Once     // closes stop
-	done chan struct{} // closed when it has ended for good
+	done chan struct{} // closed when supervision has ended
 
 	mu    sync.Mutex
 	state ProcessState // guarded by mu
-	child *os.Process  // nil while none runs; guarded by mu
+	child *os.Process  // nil while not running; guarded by mu
 }
 
-// processSpec says what to run.
+// processSpec describes the process to run.
 type processSpec struct {
 	name    string
 	binary  string
 	args    []string
-	env     []string // added to this process's own
-	logFile string   // gets stdout and stderr, appended
-	// restartDelay is how long a program that ended stays down; negative means
-	// for good.
+	env     []string // appended to the parent's environment
+	logFile string   // stdout and stderr are appended here
+	// restartDelay is the delay before a restart. A negative value disables restarts.
 	restartDelay time.Duration
 	// stopGrace is how long the program may take after SIGTERM before it is
 	// killed.
@@ -41,15 +40,15 @@ type processSpec struct {
 	logger    *slog.Logger
 }
 
-// ProcessState is what the supervisor knows of a node's process.
+// ProcessState is the supervisor's view of a node's process.
 type ProcessState struct {
-	PID      int `json:"pid"` // 0 while it does not run
+	PID      int `json:"pid"` // 0 while not running
 	Restarts int `json:"restarts"`
-	// LastExit says how the process ended the last time; empty if it never has.
+	// LastExit describes the most recent exit, if any.
 	LastExit string `json:"lastExit,omitempty"`
 }
 
-// startProcess returns once the program runs, or the reason why it cannot.
+// startProcess starts a supervised process. It returns an error if the first start fails.
 func startProcess(spec processSpec) (*process, error) {
 	p := &process{spec: spec, stop: make(chan struct{}), done: make(chan struct{})}
 	started := make(chan error, 1)
@@ -61,21 +60,20 @@ func startProcess(spec processSpec) (*process, error) {
 	return p, nil
 }
 
-// State returns a snapshot.
+// State returns a snapshot of the process state.
 func (p *process) State() ProcessState {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.state
 }
 
-// Stop ends the program, politely at first, and returns when it is gone.
+// Stop sends SIGTERM, then SIGKILL after the grace period, and waits for the process to exit.
 func (p *process) Stop() {
 	p.once.Do(func() { close(p.stop) })
 	<-p.done
 }
 
-// Kill sends SIGKILL, as kill -9 does; the program is then started again as
-// after any other end.
+// Kill sends SIGKILL. The process is then restarted as after any other exit.
 func (p *process) Kill() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -89,8 +87,8 @@ func (p *process) Kill() error {
 // started.
 func (p *process) supervise(started chan<- error) {
 	defer close(p.done)
-	// The kernel ties a child's parent-death signal to the thread that made it:
-	// this thread must live as long as the child. It ends with the goroutine.
+	// The kernel ties the parent-death signal to the thread that created the child, so this thread must outlive the
+	// child. It exits with the goroutine.
 	runtime.LockOSThread()
 	for first := true; ; first = false {
 		ended, err := p.start()
@@ -124,15 +122,15 @@ func (p *process) supervise(started chan<- error) {
 	}
 }
 
-// start runs the program; the channel gets how it ended.
+// start starts the process and returns a channel that receives its exit error.
 func (p *process) start() (<-chan error, error) {
 	log, err := os.OpenFile(p.spec.logFile, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
 	if err != nil {
 		return nil, err
 	}
-	defer log.Close() // the child has its own
+	defer log.Close() // the child has its own descriptor
 	cmd := exec.Command(p.spec.binary, p.spec.args...)
-	cmd.Args[0] = "kvnode" // kvctl is one under this name
+	cmd.Args[0] = "kvnode" // kvctl acts as a node under this name
 	cmd.Env = append(os.Environ(), p.spec.env...)
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = childAttributes()
@@ -147,7 +145,7 @@ func (p *process) start() (<-chan error, error) {
 	return ended, nil
 }
 
-// await returns when the program has ended, and whether that was wanted.
+// await waits for the process to exit and reports whether a stop was requested.
 func (p *process) await(ended <-chan error) (stopped bool) {
 	select {
 	case err := <-ended:
@@ -172,7 +170,7 @@ func (p *process) signal(s os.Signal) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.child != nil {
-		_ = p.child.Signal(s) // it may just have ended
+		_ = p.child.Signal(s) // it may have just exited
 	}
 }
 

@@ -2,8 +2,8 @@ package localcluster
 
 import "syscall"
 
-// childAttributes makes a child that a terminal's Ctrl-C does not reach (its
-// supervisor stops it in good order) and that dies with its supervisor.
+// childAttributes puts the child in its own process group, so that Ctrl-C reaches only the supervisor, which stops it
+// gracefully. The child is killed if the supervisor dies.
 func childAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

@@ -4,9 +4,8 @@ package localcluster
 
 import "syscall"
 
-// childAttributes makes a child that a terminal's Ctrl-C does not reach: its
-// supervisor stops it in good order. Only Linux can also tie its life to the
-// supervisor's.
+// childAttributes puts the child in its own process group, so that Ctrl-C reaches only the supervisor, which stops it
+// gracefully. Only Linux can also kill the child when the supervisor dies.
 func childAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true}
 }

@@ -37,7 +37,7 @@ func start(t *testing.T, kind string, change func(*processSpec)) *process {
 	return p
 }
 
-// logged waits until the log has the text that many times.
+// logged waits until text appears in the log the given number of times.
 func logged(t *testing.T, p *process, text string, times int) {
 	t.Helper()
 	require.Eventually(t, func() bool {
@@ -57,7 +57,7 @@ func TestStopEndsTheNodePolitely(t *testing.T) {
 	require.False(t, alive(pid))
 	require.Equal(t, ProcessState{LastExit: "exit status 0"}, p.State())
 	logged(t, p, "stopped", 1)
-	p.Stop() // again does no harm
+	p.Stop() // Stop is idempotent
 }
 
 func TestKilledNodeIsStartedAgain(t *testing.T) {

@@ -8,15 +8,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// patience is how long something may stand in the way before it is worth a line:
-// every start and every election does for a moment.
+// warnAfter is how long progress must be blocked before it is logged. Every start and every election blocks it briefly.
 const patience = 3 * time.Second
 
-// reporter tells people what the coordinator finds, once.
+// reporter logs the coordinator's events, and each persistent blocker once.
 type reporter struct {
 	log *slog.Logger
-	// since is when each reason for being blocked was first seen; the zero time
-	// once it was told.
+	// since records when each blocking reason was first seen, or the zero time once it has been logged.
 	since map[coordinator.Reason]time.Time
 }
 

@@ -12,21 +12,21 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// Restore says what a new cluster begins with.
+// Restore selects the backup from which a new cluster is bootstrapped.
 type Restore struct {
 	cluster.RestoreWish
-	// Credentials is that of Backups, for the place of the wish.
+	// Credentials is like Backups.Credentials, for the location to restore from.
 	Credentials string `json:"credentials,omitempty"`
 }
 
-// checkRestore refuses to restore into a cluster that there is already. The same command
-// again goes on with what it began.
+// checkRestore rejects a restore into an existing cluster. Repeating the original command is allowed and resumes the
+// restore.
 func (c *Cluster) checkRestore(w *wish) error {
 	wanted := c.options.Restore
 	switch {
 	case wanted == nil || w.Restore != nil && *w.Restore == *wanted:
 		return nil
-	case c.kept && wanted.IfExists: // it says how the cluster starts if there is none
+	case c.kept && wanted.IfExists: // applies only if no cluster exists yet
 		return nil
 	case c.kept:
 		return fmt.Errorf("%s already contains a cluster, and a restore creates a new one: choose another directory with --dir", c.options.Dir)
@@ -35,11 +35,11 @@ func (c *Cluster) checkRestore(w *wish) error {
 	return nil
 }
 
-// findPause is the time between two questions for the backup to begin with.
+// findRetryInterval is the delay between attempts to find the backup.
 const findPause = 200 * time.Millisecond
 
-// findBackup finds what a new cluster is to begin with, and keeps it from beginning with
-// anything else. The error is one that time does not mend.
+// findBackup resolves the backup to restore. It blocks until then, so that a new cluster cannot bootstrap without it.
+// It retries transient errors and returns only permanent ones.
 func (c *Cluster) findBackup(ctx context.Context) error {
 	c.mu.Lock()
 	wanted, address := c.wish.Restore, c.wish.Seats[0].peerAddress(c.options.Port)
@@ -49,7 +49,7 @@ func (c *Cluster) findBackup(ctx context.Context) error {
 	}
 	record, err := coordinator.NewFileStore(filepath.Join(c.options.Dir, "coordinator.json")).Load(ctx)
 	if err != nil || record.Map != nil {
-		return err // of a cluster that began the map says with what
+		return err // after bootstrap the map records the backup
 	}
 	for began, told := time.Now(), false; ; {
 		found, err := c.client(address).FindBackup(ctx, wanted.RestoreWish)
@@ -102,8 +102,8 @@ func isAmbiguous(err error) bool {
 	return ok && problem.Reason == cluster.BackupAmbiguous
 }
 
-// mayPass tells whether a search for a backup may succeed later: the node is about to start,
-// or cannot reach the place.
+// isTransient reports whether a failed backup search may succeed later, because the node is still starting or cannot
+// reach the backup location.
 func mayPass(err error) bool {
 	if problem, ok := errors.AsType[*cluster.BackupProblem](err); ok {
 		return problem.Reason == cluster.BackupBucketUnreachable
@@ -112,8 +112,7 @@ func mayPass(err error) bool {
 	return ok
 }
 
-// Restoring is how far nodes together are with what their cluster begins with; nil if there is
-// nothing to restore, or all have it.
+// Restoring returns the combined restore progress of the nodes, or nil if there is no restore or it has finished.
 func Restoring(nodes []*cluster.NodeStatus) *cluster.RestoreProgress {
 	all := cluster.RestoreProgress{Finished: true}
 	for _, n := range nodes {

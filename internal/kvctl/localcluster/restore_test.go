@@ -23,7 +23,7 @@ func TestANewClusterBeginsWithTheBackupThatWasFound(t *testing.T) {
 	require.NoError(t, r.Cluster.keepWish())
 	r.stop()
 
-	// The same command goes on; another one must not seem to have done something.
+	// Repeating the command resumes the restore; a different one must fail instead of appearing to succeed.
 	run(t, Options{Dir: dir, Port: r.options.Port, Restore: restoreOf("nightly")}).stop()
 	run(t, Options{Dir: dir, Port: r.options.Port}).stop()
 	_, err := Open(Options{Dir: dir, Port: r.options.Port, Restore: restoreOf("other")})

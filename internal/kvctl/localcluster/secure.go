@@ -19,27 +19,26 @@ import (
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
-// secureDir has what a closed cluster is closed with: certificates as pki.Init makes them, and
-// the password of its users' default user. Only the owner of the folder can read it, which is
-// how tools get in.
+// secureDir holds a secured cluster's certificates, as created by pki.Init, and the password of the default user. Only
+// the owner can read it; the owner's tools take their credentials from it.
 const (
 	secureDir    = "secure"
 	passwordFile = "password"
 )
 
-// Peers is by what the Cluster proves to the nodes that it is their coordinator.
+// Peers holds the credentials with which the Cluster authenticates to nodes as their coordinator.
 type Peers struct {
 	Files pki.Files `json:"files"`
 	Name  pki.Name  `json:"name"`
-	// Strict talks to no node without TLS. Else it does as long as the map does not require
-	// it, which it does once all nodes have certificates.
+	// Strict forbids plaintext connections. Otherwise they are allowed until the cluster map requires TLS, which
+	// happens once all nodes have certificates.
 	Strict bool `json:"strict,omitempty"`
-	// Optional takes that requirement back, for nodes that are to lose their certificates.
+	// Optional lifts the map's TLS requirement, so that certificates can be removed from the nodes.
 	Optional bool `json:"optional,omitempty"`
 }
 
-// secure makes password and certificates if they are wanted, and finds those of before. Nobody
-// renews the certificates, so they last as long as their authority.
+// secure loads the existing password and certificates, or creates them if Options.Secure is set. The certificates are
+// never renewed, so they are valid for as long as their CA.
 func (c *Cluster) secure() error {
 	dir, err := filepath.Abs(filepath.Join(c.options.Dir, secureDir))
 	if err != nil {
@@ -68,7 +67,7 @@ func (c *Cluster) secure() error {
 	return nil
 }
 
-// nodeSecurity is what the nodes of a closed cluster are told, beside nodeFlags.
+// nodeSecurity returns the additional kvnode flags for a secured cluster.
 func (c *Cluster) nodeSecurity() []string {
 	if c.password == "" {
 		return nil
@@ -80,8 +79,8 @@ func (c *Cluster) nodeSecurity() []string {
 	}
 }
 
-// setPassword gives a cluster its first user, as soon as there is somebody to keep him. What
-// people have changed since stays. It returns false if it is to be called again.
+// setPassword sets the default user's password as soon as the cluster is available. It preserves later changes by
+// users. It returns false if it must be called again.
 func (c *Cluster) setPassword(ctx context.Context, r *coordinator.Result) bool {
 	if c.password == "" || c.passwordSet {
 		return true
@@ -106,8 +105,8 @@ func (c *Cluster) setPassword(ctx context.Context, r *coordinator.Result) bool {
 	return c.passwordSet
 }
 
-// lockedOut tells whether the default user has no password and needs one: a backup brings the
-// users of another cluster, whose password is not ours.
+// lockedOut reports whether the default user needs a password but has none. This happens after a restore, which brings
+// in the users of another cluster.
 func lockedOut(u *cluster.UsersStatus) bool {
 	i := slices.IndexFunc(u.Users, func(one cluster.UserStatus) bool { return one.Name == "default" })
 	return u.Mode == cluster.AccessRequired && i >= 0 && u.Users[i].Passwords == 0 && !slices.Contains(strings.Fields(u.Users[i].Rules), "nopass")
@@ -137,8 +136,7 @@ func (c *Cluster) newClient(address string) *rpc.Client {
 		func() bool { return !p.Strict && !c.requiresTLS.Load() })
 }
 
-// Identity returns the certificate by which nodes let the coordinator in, and the name of the
-// cluster in it; nil if it has none.
+// Identity returns the coordinator's certificate, or nil if it has none, and the cluster name in it.
 func (c *Client) Identity() (*pki.Identity, pki.Name, error) {
 	p := c.info.Peers
 	if p == nil {

@@ -15,34 +15,34 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// Status is how the cluster is right now.
+// Status is a snapshot of the cluster's state.
 type Status struct {
 	ClusterID         string `json:"clusterID"` // empty before the first map
 	ReplicationFactor int    `json:"replicationFactor"`
-	Partitions        int    `json:"partitions"` // that it began with
+	Partitions        int    `json:"partitions"` // the initial number
 	VirtualNodes      int    `json:"virtualNodes"`
 	// Available means that every partition has a leader, and that every running
 	// node knows it.
 	Available bool `json:"available"`
-	// Settled means that all is as wanted: members, copies, places.
+	// Settled means that members, replicas and their placement match the desired state.
 	Settled bool `json:"settled"`
-	// ObservedAt is when the coordinator last began to look.
+	// ObservedAt is when the coordinator's latest pass started.
 	ObservedAt time.Time `json:"observedAt"`
-	// Moves are copies to be made since there were none to make.
+	// MovesDone and MovesTotal count replica moves since none were last pending.
 	MovesDone  int      `json:"movesDone"`
 	MovesTotal int      `json:"movesTotal"`
 	BytesDone  uint64   `json:"bytesDone"` // of keys and values
 	BytesTotal uint64   `json:"bytesTotal"`
 	ETASeconds int      `json:"etaSeconds,omitempty"`
-	Notes      []string `json:"notes,omitempty"`   // what the coordinator does and waits for
-	Blocked    []string `json:"blocked,omitempty"` // what stands in its way
+	Notes      []string `json:"notes,omitempty"`   // the coordinator's current actions and waits
+	Blocked    []string `json:"blocked,omitempty"` // reasons why it cannot make progress
 	Keys       uint64   `json:"keys"`              // each counted once
-	// Restore is how far the nodes are with what the cluster begins with; nil if they have it.
+	// Restore is the progress of the initial restore, or nil if none is running.
 	Restore *cluster.RestoreProgress `json:"restore,omitempty"`
 	Nodes   []Node                   `json:"nodes"` // in the order in which they were added
 }
 
-// Ready means that all is there and all is as wanted.
+// Ready reports whether the cluster is available and matches the desired state.
 func (s Status) Ready() bool { return s.Available && s.Settled }
 
 // Node returns the node of that name, or nil.
@@ -63,29 +63,27 @@ type Node struct {
 	ClusterTLS string `json:"clusterTLS,omitempty"`
 	Outside    string `json:"outside,omitempty"`
 	ProcessState
-	ID      cluster.NodeID `json:"id,omitempty"` // empty if the node does not answer
+	ID      cluster.NodeID `json:"id,omitempty"` // empty if the node does not respond
 	Zone    string         `json:"zone,omitempty"`
-	Up      bool           `json:"up"` // it answers
+	Up      bool           `json:"up"` // the node responds
 	Problem string         `json:"problem,omitempty"`
-	// NotReady is why it cannot serve all keys; empty if it can.
+	// NotReady is the reason why the node cannot serve all keys, if any.
 	NotReady string `json:"notReady,omitempty"`
 	Leaving  bool   `json:"leaving,omitempty"`
 
 	Leaders  int    `json:"leaders"`  // partitions that it leads
-	Replicas int    `json:"replicas"` // partitions that it has a copy of
-	Keys     uint64 `json:"keys"`     // in all its copies
-	Bytes    uint64 `json:"bytes"`    // of keys and values in them
-	LogBytes uint64 `json:"logBytes"` // of its log on disk
-	// Copies are the keys in each of its copies, by partition.
+	Replicas int    `json:"replicas"` // replicas that it hosts
+	Keys     uint64 `json:"keys"`     // across all its replicas
+	Bytes    uint64 `json:"bytes"`    // size of their keys and values
+	LogBytes uint64 `json:"logBytes"` // size of its log on disk
+	// Copies is the number of keys in each of the node's replicas, by partition.
 	Copies map[uint32]uint64 `json:"-"`
 }
 
-// statusTimeout bounds the questions behind one Status. A local node answers in
-// milliseconds, or it is in trouble.
+// statusTimeout limits the requests of one Status call. A healthy local node responds in milliseconds.
 const statusTimeout = 2 * time.Second
 
-// Status asks all nodes. A node that does not answer within two seconds is not
-// up.
+// Status queries all nodes. A node that does not respond within two seconds is reported as down.
 func (c *Cluster) Status(ctx context.Context) Status {
 	c.mu.Lock()
 	w, last, changes := c.wish, c.pass, c.changes
@@ -97,7 +95,7 @@ func (c *Cluster) Status(ctx context.Context) Status {
 			Zone:      seat.Zone,
 			Leaving:   seat.Leaving,
 		}
-		// Which of these it serves, the node says itself.
+		// The node itself reports whether it serves these ports.
 		nodes[i].HTTP, nodes[i].Cluster = "", ""
 		if seat.Peer != "" {
 			nodes[i].Addresses = Addresses{Peer: seat.Peer}
@@ -119,8 +117,7 @@ func (c *Cluster) Status(ctx context.Context) Status {
 
 	s := Status{ReplicationFactor: w.ReplicationFactor, Partitions: w.Partitions, VirtualNodes: w.VirtualNodes, Nodes: nodes}
 	s.describe(last.result)
-	// A pass about an earlier wish says nothing about this one.
-	// Nor is all as wanted while a node that is to leave still has its seat.
+	// The cluster is settled only if the last pass used the current desired state and no member is still leaving.
 	s.Settled = last.result != nil && last.result.Converged && last.changes == changes && w.staying() == len(w.Seats)
 	s.Available = s.Available && !slices.ContainsFunc(answers, func(a answer) bool { return !a.ready })
 	if last.err != nil {
@@ -130,7 +127,7 @@ func (c *Cluster) Status(ctx context.Context) Status {
 	return s
 }
 
-// describe fills in what the coordinator found; r is nil before its first pass.
+// describe fills in the coordinator's result, which is nil before the first pass.
 func (s *Status) describe(r *coordinator.Result) {
 	if r == nil {
 		return
@@ -146,13 +143,13 @@ func (s *Status) describe(r *coordinator.Result) {
 	}
 }
 
-// answer is what a node said about itself.
+// nodeReport is a node's own status and readiness.
 type answer struct {
-	status *cluster.NodeStatus // nil if it did not answer
+	status *cluster.NodeStatus // nil if the node did not respond
 	ready  bool
 }
 
-// ask fills in what the node reports.
+// queryNode fetches a node's status and fills in n.
 func (c *Cluster) ask(ctx context.Context, n *Node) answer {
 	status, err := c.client(n.Peer).Status(ctx)
 	if err != nil {
@@ -177,7 +174,7 @@ func (c *Cluster) ask(ctx context.Context, n *Node) answer {
 		}
 	}
 	reason := ""
-	if n.Metrics != "" { // nobody promises that an external node's port is open to us
+	if n.Metrics != "" { // an external node's metrics port may be unreachable
 		reason = notReady(ctx, n.Metrics)
 	}
 	n.Metrics = cmp.Or(n.Metrics, status.MetricsAddress)
@@ -188,8 +185,7 @@ func (c *Cluster) ask(ctx context.Context, n *Node) answer {
 	return answer{status: status, ready: reason == ""}
 }
 
-// notReady asks a node whether it can serve, and returns why not; empty if it
-// can.
+// notReady queries a node's readiness endpoint and returns the reason why it is not ready, or "".
 func notReady(ctx context.Context, address string) string {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/readyz", nil)
 	if err != nil {
@@ -200,7 +196,7 @@ func notReady(ctx context.Context, address string) string {
 		return err.Error()
 	}
 	defer response.Body.Close()
-	reason, err := io.ReadAll(io.LimitReader(response.Body, 1<<10)) // to the end, or the connection is not used again
+	reason, err := io.ReadAll(io.LimitReader(response.Body, 1<<10)) // drain the body so that the connection is reused
 	if response.StatusCode == http.StatusOK {
 		return ""
 	}
@@ -210,8 +206,8 @@ func notReady(ctx context.Context, address string) string {
 	return strings.TrimSpace(string(reason))
 }
 
-// count adds up the keys, each counted at its leader. While a leader changes,
-// two nodes can claim the same partition: the later term counts.
+// count sums the keys at each partition's leader. During a leader change two nodes can claim the same partition, and
+// the higher term wins.
 func (s *Status) count(answers []answer) {
 	type led struct{ term, keys uint64 }
 	leaders := make(map[uint32]led)
@@ -233,9 +229,8 @@ func (s *Status) count(answers []answer) {
 	s.Restore = Restoring(statuses)
 }
 
-// WaitFor polls the status until the condition holds or ctx ends; it returns the
-// last one either way. It asks less often where answers take long: busy nodes have
-// better things to do.
+// WaitFor polls the status until condition holds or ctx is done, and returns the last status either way. It polls less
+// often when responses are slow, to avoid loading busy nodes.
 func (c *Cluster) WaitFor(ctx context.Context, condition func(*Status) bool) (Status, error) {
 	for {
 		asked := time.Now()

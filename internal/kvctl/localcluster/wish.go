@@ -13,39 +13,36 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// wish is what the user wants of the cluster. It is kept in cluster.json, whose
-// format the field tags are.
+// desiredState is the cluster configuration that the user requested. It is stored in cluster.json, whose format the
+// field tags define.
 type wish struct {
 	Format            int         `json:"format"`
-	Partitions        int         `json:"partitions"`          // that it begins with
-	Databases         ring.Layout `json:"databases,omitempty"` // fixed as well
+	Partitions        int         `json:"partitions"`          // the initial number
+	Databases         ring.Layout `json:"databases,omitempty"` // fixed at creation
 	VirtualNodes      int         `json:"virtualNodes"`
 	ReplicationFactor int         `json:"replicationFactor"`
 	Seats             []seat      `json:"seats"` // in the order in which they were added
-	// External: the nodes are started by somebody else, and every seat has the
-	// peer address of its node.
+	// External means that the Cluster does not start the nodes. Every member then has a peer address.
 	External bool `json:"external,omitempty"`
-	// Backups is nil if there never were any.
+	// Backups is nil if backups were never configured.
 	Backups *Backups `json:"backups,omitempty"`
-	// Restore is what the cluster began with; nil: with nothing.
+	// Restore is the backup that the cluster was bootstrapped from, or nil.
 	Restore *Restore `json:"restore,omitempty"`
 }
 
-// seat is the place of one node: its folder and its ports.
+// member is the configuration of one node, which determines its directory and ports.
 type seat struct {
 	Name string `json:"name"`
-	Slot int    `json:"slot"` // which ports it has, never shared
-	// Port is the first of its ports where that was asked for; 0 means that of the
-	// slot.
+	Slot int    `json:"slot"` // selects its ports; unique
+	// Port is an explicitly requested first port; 0 means the slot's default.
 	Port int    `json:"port,omitempty"`
 	Peer string `json:"peer,omitempty"` // peer address of an external node
 	Zone string `json:"zone,omitempty"`
-	// Leaving means that the node's data are to move away, and then the node
-	// goes.
+	// Leaving means that the node is to be drained and then removed.
 	Leaving bool `json:"leaving,omitempty"`
 }
 
-// wishFormat is the version of cluster.json that this code reads and writes.
+// stateFormat is the version of cluster.json that this code reads and writes.
 const wishFormat = 1
 
 const wishFile = "cluster.json"
@@ -65,7 +62,7 @@ func (w *wish) seat(name string) *seat {
 	return nil
 }
 
-// staying is the number of nodes that are to stay.
+// activeMembers returns the number of members that are not leaving.
 func (w *wish) staying() int {
 	n := 0
 	for _, s := range w.Seats {
@@ -76,7 +73,7 @@ func (w *wish) staying() int {
 	return n
 }
 
-// first is the first port of the seat's node. base is the cluster's.
+// firstPort returns the member's first port, given the cluster's base port.
 func (s *seat) first(base int) int {
 	if s.Port != 0 {
 		return s.Port
@@ -84,7 +81,7 @@ func (s *seat) first(base int) int {
 	return firstPort(base, s.Slot)
 }
 
-// checkPorts tells whether a port of a node that the cluster starts is taken.
+// checkPorts returns an error if a port of a node that the cluster starts is in use.
 func (w *wish) checkPorts(base int) error {
 	for _, s := range w.Seats {
 		if w.External {
@@ -97,7 +94,7 @@ func (w *wish) checkPorts(base int) error {
 	return nil
 }
 
-// peerAddress is where the seat's node talks to its peers.
+// peerAddress returns the address of the member's peer port.
 func (s *seat) peerAddress(base int) string {
 	if s.Peer != "" {
 		return s.Peer
@@ -105,8 +102,7 @@ func (s *seat) peerAddress(base int) string {
 	return addressesFrom(s.first(base)).Peer
 }
 
-// add gives a new node a seat. A name like n4 gets the fourth slot if that is
-// free, any other name the first free one.
+// add adds a member. A name like n4 gets the fourth slot if it is free; otherwise the member gets the first free slot.
 func (w *wish) add(n NewNode) error {
 	name := n.Name
 	if err := checkName(name); err != nil {
@@ -134,7 +130,7 @@ func (w *wish) add(n NewNode) error {
 	return nil
 }
 
-// checkPlace refuses a place that this kind of cluster has no use for.
+// checkAddress validates a new node's address or port for this kind of cluster.
 func (w *wish) checkPlace(n NewNode) error {
 	switch {
 	case w.External && n.Address == "":
@@ -178,12 +174,12 @@ func (w *wish) setReplicationFactor(n int) error {
 	return nil
 }
 
-// gone takes the seat of a removed node away.
+// remove deletes a member.
 func (w *wish) gone(name string) {
 	w.Seats = slices.DeleteFunc(w.Seats, func(s seat) bool { return s.Name == name })
 }
 
-// check is for values that come from outside: flags, or a file.
+// check validates a state built from flags or read from a file.
 func (w *wish) check() error {
 	switch {
 	case w.Format != wishFormat:
@@ -214,7 +210,7 @@ func (w *wish) check() error {
 	return nil
 }
 
-// loadWish returns nil without an error if the folder has none yet.
+// loadState reads the desired state from dir. It returns nil, nil if there is none yet.
 func loadWish(dir string) (*wish, error) {
 	name := filepath.Join(dir, wishFile)
 	b, err := os.ReadFile(name)
@@ -242,8 +238,7 @@ func (w *wish) save(dir string) error {
 	return replaceFile(filepath.Join(dir, wishFile), append(b, '\n'), 0o644)
 }
 
-// replaceFile writes a file so that after a crash it has either its old content
-// or its new one.
+// replaceFile replaces a file atomically: after a crash it has either its old or its new content.
 func replaceFile(name string, content []byte, mode fs.FileMode) error {
 	temporary := name + ".new"
 	f, err := os.OpenFile(temporary, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, mode)

@@ -11,15 +11,14 @@ import (
 type NewNode struct {
 	Name string `json:"name"`
 	Zone string `json:"zone,omitempty"`
-	// Port is the first of its ports; 0 means those that its name stands for.
+	// Port is the node's first port; 0 derives it from the name.
 	Port int `json:"port,omitempty"`
-	// Address is the peer address (host:port) of a node that somebody else starts.
+	// Address is the peer address (host:port) of an external node.
 	Address string `json:"address,omitempty"`
 }
 
-// AddNode starts a new node, which then gets its share of the data, or keeps one
-// that was about to leave. It returns when the node runs; Status tells when it
-// has its share. An external node is only made known.
+// AddNode starts a new node, or cancels the removal of a leaving one. It returns once the process is running; Status
+// reports when rebalancing is complete. An external node is only registered.
 func (c *Cluster) AddNode(n NewNode) error {
 	name := n.Name
 	c.mu.Lock()
@@ -55,19 +54,19 @@ func (c *Cluster) AddNode(n NewNode) error {
 	return nil
 }
 
-// RemoveNode moves a node's data to the others and then takes it away, process
-// and folder. It returns at once; Status tells when it is gone.
+// RemoveNode drains a node and then removes its process and directory. It returns immediately; Status reports when the
+// node is gone.
 func (c *Cluster) RemoveNode(name string) error {
 	return c.change(func(w *wish) error { return w.leave(name) })
 }
 
-// SetReplicationFactor changes how many copies there are of every key. It
-// returns at once; Status tells when they are made.
+// SetReplicationFactor changes the number of replicas of each partition. It returns immediately; Status reports when
+// the change is complete.
 func (c *Cluster) SetReplicationFactor(n int) error {
 	return c.change(func(w *wish) error { return w.setReplicationFactor(n) })
 }
 
-// SetPartitions has partitions split until there are at least so many, a power of two. It returns at once.
+// SetPartitions splits partitions until there are at least n, which must be a power of two. It returns immediately.
 func (c *Cluster) SetPartitions(n int) error {
 	return c.change(func(w *wish) error {
 		w.Partitions = n
@@ -85,11 +84,10 @@ func (c *Cluster) change(fn func(*wish) error) error {
 	return c.commit(next)
 }
 
-// Rebalance makes the coordinator look at the cluster now. It does so by itself
-// all the time; this is for the impatient.
+// Rebalance triggers a coordinator pass now instead of waiting for the next automatic one.
 func (c *Cluster) Rebalance() { c.wake() }
 
-// Kill ends a node's process as kill -9 does.
+// Kill sends SIGKILL to a node's process.
 func (c *Cluster) Kill(name string) error {
 	c.mu.Lock()
 	p := c.processes[name]

@@ -1,5 +1,4 @@
-// Package nodemetrics reads the metrics of nodes and says what happened between two
-// readings.
+// Package nodemetrics scrapes the metrics of nodes and computes rates between two samples.
 package nodemetrics
 
 import (
@@ -24,18 +23,18 @@ type Sample struct {
 	families map[string]*dto.MetricFamily
 }
 
-// maxBytes bounds what is believed to be metrics.
+// maxBytes limits the size of a metrics response.
 const maxBytes = 8 << 20
 
-// client asks nobody but the node: an answer that names another address is none.
+// client does not follow redirects, so that requests go only to the node itself.
 var client = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 
-// Read asks a node's metrics port (host:port).
+// Read scrapes a node's metrics port (host:port).
 func Read(ctx context.Context, address string) (*Sample, error) {
 	return ReadAs(ctx, address, respclient.Login{})
 }
 
-// ReadAs is Read for nodes that show their metrics to some users only.
+// ReadAs is like Read for nodes that require authentication.
 func ReadAs(ctx context.Context, address string, l respclient.Login) (*Sample, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/metrics", nil)
 	if err != nil {
@@ -55,7 +54,7 @@ func ReadAs(ctx context.Context, address string, l respclient.Login) (*Sample, e
 	return Parse(io.LimitReader(response.Body, maxBytes), time.Now())
 }
 
-// Parse reads the text format of Prometheus.
+// Parse parses the Prometheus text format.
 func Parse(r io.Reader, at time.Time) (*Sample, error) {
 	parser := expfmt.NewTextParser(model.UTF8Validation)
 	families, err := parser.TextToMetricFamilies(r)
@@ -73,7 +72,7 @@ func (s *Sample) Sum(name string) (v float64) {
 	return v
 }
 
-// Rates is what happened between two samples, a second.
+// Rates holds the per-second rates between two samples.
 type Rates struct {
 	Seconds     float64 `json:"seconds"`
 	Reads       float64 `json:"reads"` // commands
@@ -89,13 +88,12 @@ type Rates struct {
 	InBytes     float64 `json:"inBytes"`  // from clients
 	OutBytes    float64 `json:"outBytes"`
 	Snapshots   float64 `json:"snapshotBytes"`    // sent to other nodes
-	ApplyBehind int     `json:"applyLagEntries"`  // now
-	Forwards    int     `json:"forwardsUnderWay"` // now
+	ApplyBehind int     `json:"applyLagEntries"`  // current value
+	Forwards    int     `json:"forwardsUnderWay"` // current value
 }
 
-// Between returns the rates. kind says what a command does: "read", "write" or
-// anything else. Counters that went back, because the node was started again in
-// between, count from zero.
+// Between returns the rates between two samples. kind classifies a command as "read", "write" or anything else. A
+// counter that decreased because the node restarted counts from zero.
 func Between(before, after *Sample, kind func(command string) string) Rates {
 	r := Rates{Seconds: after.At.Sub(before.At).Seconds()}
 	rate := func(name string) float64 { return grown(before.Sum(name), after.Sum(name)) / r.Seconds }
@@ -113,7 +111,7 @@ func Between(before, after *Sample, kind func(command string) string) Rates {
 	r.Snapshots = rate("ringkv_snapshot_sent_bytes_total")
 	r.ApplyBehind, r.Forwards = int(after.Sum("ringkv_apply_lag_entries")), int(after.Sum("ringkv_forwards_open"))
 
-	all := map[float64]float64{} // calls by the upper end of their bucket, this one alone
+	all := map[float64]float64{} // non-cumulative counts by upper bound
 	was := histograms(before)
 	for command, now := range histograms(after) {
 		calls := grown(was[command].count, now.count)
@@ -148,8 +146,7 @@ func grown(before, after float64) float64 {
 	return after - before
 }
 
-// histogram is the times of one command: buckets count what took no longer than
-// their key, in seconds.
+// histogram is the latency distribution of one command. buckets holds cumulative counts by upper bound in seconds.
 type histogram struct {
 	count   float64
 	buckets map[float64]float64
@@ -182,8 +179,8 @@ func histograms(s *Sample) map[string]histogram {
 	return out
 }
 
-// quantile returns the upper end of the bucket in which the quantile falls, in
-// milliseconds; of the bucket without an end, the largest of the others.
+// quantile returns the upper bound, in milliseconds, of the bucket that contains quantile q. For the +Inf bucket it
+// returns the largest finite bound.
 func quantile(calls map[float64]float64, q float64) float64 {
 	var ends []float64
 	total := 0.0

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// metrics is what a node serves, of the parts that are read here.
+// metrics returns the subset of a node's metrics that this package reads.
 func metrics(gets, sets, syncs, clients int) string {
 	b := new(strings.Builder)
 	r := prometheus.NewRegistry()

@@ -14,35 +14,35 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// Findings are what a source has, and what becomes of it.
+// Findings summarizes the contents of a source and how they would be imported.
 type Findings struct {
-	// Numbered: there are keys that come into databases above 0.
+	// UsesOtherDatabases is set if any key is imported into a database other than 0.
 	Numbered bool
-	// Types is how many keys hold what; keys that do not fit are among them.
+	// Types counts keys by type, including keys that cannot be imported.
 	Types map[string]int64
-	// Taken is how many keys go into the cluster, and Bytes about how long their values are.
+	// Importable is the number of keys to import, and Bytes is the approximate size of their values.
 	Taken, Bytes int64
-	// Skipped and Expired are left out.
+	// Skipped and Expired count the keys that are omitted.
 	Skipped, Expired int64
-	// Libraries is the number of function libraries that go into the cluster.
+	// Libraries is the number of function libraries to import.
 	Libraries int64
-	// Empty are collections without elements, which Redis skips too.
+	// Empty lists collections without elements, which Redis also skips.
 	Empty Sample
-	// Unreadable are damaged. The other keys can still be imported.
+	// Unreadable lists corrupt keys. The other keys can still be imported.
 	Unreadable Sample
-	// What does not fit: types that a cluster does not have, by name, databases that it does not have and no prefix was
-	// given for, and what is too long.
+	// Keys that block the import: those of unsupported types, by type name; those in out-of-range databases that have
+	// no prefix; and those that are too long.
 	Foreign  map[string]*Sample
 	Homeless map[int]*Sample
 	TooLong  Sample
-	// Idempotent are streams with producer IDs.
+	// Idempotent lists streams with producer IDs.
 	Idempotent Sample
 
-	other   []string // misfits of other kinds
-	damaged bool     // an earlier part of the current key is
+	other   []string // blockers of other kinds
+	damaged bool     // an earlier part of the current key is corrupt
 }
 
-// Sample is a number of things, with the names of a few.
+// Sample is a count of keys, with the names of the first few.
 type Sample struct {
 	Count int64
 	Names []string
@@ -56,7 +56,7 @@ func (s *Sample) add(name func() string) {
 	}
 }
 
-// String is the number and the names.
+// String formats the count and the names.
 func (s *Sample) String() string {
 	names := strings.Join(s.Names, ", ")
 	if s.Count > int64(len(s.Names)) {
@@ -72,9 +72,9 @@ func sampleIn[K comparable](samples map[K]*Sample, key K) *Sample {
 	return samples[key]
 }
 
-// incomplete is a source that can know of data which it cannot deliver as entries.
+// blockerReporter is implemented by sources that may contain data that they cannot deliver as entries.
 type incomplete interface {
-	// misfits names that data, after Each has returned.
+	// blockers describes that data. It is valid after Each has returned.
 	misfits(r *Rules) []string
 }
 
@@ -85,7 +85,7 @@ func misfitsOf(s Source, r *Rules) []string {
 	return nil
 }
 
-// Check looks at everything that a source has.
+// Check reads the whole source and classifies its keys, without writing anything.
 func Check(ctx context.Context, s Source, r *Rules) (*Findings, error) {
 	now := time.Now()
 	f := &Findings{Types: map[string]int64{}, Foreign: map[string]*Sample{}, Homeless: map[int]*Sample{}}
@@ -111,7 +111,7 @@ func Check(ctx context.Context, s Source, r *Rules) (*Findings, error) {
 	return f, err
 }
 
-// noteLibrary compiles a library as the cluster will.
+// checkLibrary compiles a function library as the cluster would.
 func (f *Findings) noteLibrary(e *rdb.Entry, functions *scratch) {
 	load := words("FUNCTION", "LOAD", e.Code)
 	if _, err := functions.function(load); err != nil {
@@ -133,7 +133,7 @@ func isSound(e *rdb.Entry) bool {
 	return rdb.ReadValue(e.Type, e.Value, func(rdb.Element) {})
 }
 
-// note counts a key at its last part, since any part can turn out to be too long or damaged.
+// count counts a key when its last part is seen, since any part may turn out to be too long or corrupt.
 func (f *Findings) note(e *rdb.Entry, v verdict, more bool) {
 	if v == taken {
 		f.Bytes += int64(len(e.Value))
@@ -168,7 +168,8 @@ func (f *Findings) note(e *rdb.Entry, v verdict, more bool) {
 	f.damaged = false
 }
 
-// Misfits say what does not fit, and what to do about it. Without any, all can be taken over.
+// Blockers describes the data that cannot be imported, with advice for each case. If it is empty, the import can
+// proceed.
 func (f *Findings) Misfits() []string {
 	var all []string
 	for _, what := range slices.Sorted(maps.Keys(f.Foreign)) {

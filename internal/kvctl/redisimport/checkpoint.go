@@ -10,19 +10,19 @@ import (
 )
 
 const (
-	// checkpointPrefix and a server's address or replication ID are the key of its checkpoint.
+	// checkpointPrefix, followed by a server's address or replication ID, is the key of its checkpoint.
 	checkpointPrefix = "ringkv.import:"
 	// checkpointFor is how long a checkpoint is kept.
 	checkpointFor = 7 * 24 * time.Hour
 )
 
-// checkpoint says how far a server has been copied. It is stored in the cluster as the position followed by JSON; earlier
-// releases wrote and read only the position.
+// checkpoint records how far a server has been copied. It is stored in the cluster as the position followed by JSON;
+// earlier releases wrote and read only the position.
 type checkpoint struct {
 	Position `json:"-"`
-	// Rules have applied to the copy so far.
+	// Rules are the rules used for the copy so far.
 	Rules *Rules `json:"rules"`
-	// Libraries are the function libraries that came from the server.
+	// Libraries names the function libraries imported from the server.
 	Libraries []string `json:"libraries,omitempty"`
 }
 
@@ -40,7 +40,8 @@ func parseCheckpoint(text string) (c checkpoint) {
 	return c
 }
 
-// missingFlags returns the flags that a run needs to continue the copy. Without them it would take for copied what was left out.
+// missingFlags returns the flags that a run needs to resume the copy. Without them, it would treat previously skipped
+// data as copied.
 func (c *checkpoint) missingFlags(now *Rules) (flags []string) {
 	if c.Rules == nil {
 		return nil

@@ -11,11 +11,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 )
 
-// With Rules.Prefixes, keys of several databases go into database 0, where two of them can get the same name.
+// Rules.Prefixes maps keys of several databases into database 0, where their names can collide.
 
 const collisionAdvice = "Choose prefixes with --db that keep the names apart"
 
-// namesakes returns the keys of other databases that would get the same name as a key.
+// collidingKeys returns the keys of other databases that would be imported under the same name as key.
 func (r *Rules) namesakes(db int, key []byte) (others []place) {
 	if len(r.Prefixes) == 0 || !r.isInFirst(db) {
 		return nil
@@ -31,7 +31,7 @@ func (r *Rules) namesakes(db int, key []byte) (others []place) {
 	return others
 }
 
-// collisions finds such pairs in a source. It keeps a 128-bit hash of each key that could be in one.
+// collisions finds colliding keys in a source. It keeps a 128-bit hash of each key that could collide.
 type collisions struct {
 	seeds [2]maphash.Seed
 	seen  map[[2]uint64]struct{}
@@ -62,7 +62,8 @@ func (c *collisions) misfits() []string {
 	return []string{fmt.Sprintf("name collisions between databases in %s. %s", &c.found, collisionAdvice)}
 }
 
-// existingNamesakes returns, by their name in the cluster, the namesakes of some changed keys that exist at the server.
+// existingCollisions returns the keys on the server that collide with the given changed keys, indexed by their name in
+// the cluster.
 func (f *Follower) existingNamesakes(ctx context.Context, s *followed, db int, keys [][]byte) (map[string]string, error) {
 	rules, byDB := &f.Loader.Rules, map[int][][]byte{}
 	for _, key := range keys {
@@ -78,7 +79,7 @@ func (f *Follower) existingNamesakes(ctx context.Context, s *followed, db int, k
 		return nil
 	}
 	for other, keys := range byDB {
-		// A database that the server lacks, such as any above 0 in a Redis Cluster, has no namesakes.
+		// A database that the server lacks, such as any above 0 in a Redis Cluster, has no colliding keys.
 		if err := f.readers.fetch(ctx, s.origin, other, keys, note, f.Loader.Flush); err != nil && !isSelectRefused(err) {
 			return nil, err
 		}

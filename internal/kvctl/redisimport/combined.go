@@ -8,10 +8,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 )
 
-// combined is the snapshots of the primaries of a Redis Cluster, as one source.
+// combined presents the snapshots of a Redis Cluster's primaries as one Source.
 type combined []Source
 
-// combine ignores nil sources.
+// combine returns the non-nil sources as one.
 func combine(sources []Source) combined {
 	return slices.DeleteFunc(slices.Clone(sources), func(s Source) bool { return s == nil })
 }

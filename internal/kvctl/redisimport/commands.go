@@ -8,24 +8,24 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// commandReader reads the commands of an append-only file, or of a server's stream.
+// commandReader reads commands from an append-only file or a replication stream.
 type commandReader struct {
 	in    *bufio.Reader
 	words respclient.Reply
 	args  [][]byte
 }
 
-// errCut means that the last command is not whole.
+// errTruncated means that the last command is incomplete.
 var errCut = errors.New("it ends in the middle of a command")
 
-// next returns the words of the next command, which are good until the one after it; io.EOF at the end.
+// next returns the arguments of the next command, or io.EOF at the end. They are valid until the next call.
 func (r *commandReader) next() ([][]byte, error) {
 	for {
 		first, err := r.in.Peek(1)
 		if err != nil {
 			return nil, err
 		}
-		if first[0] != '#' && first[0] != '\r' && first[0] != '\n' { // else an annotation, such as the time, or a blank line
+		if first[0] != '#' && first[0] != '\r' && first[0] != '\n' { // skip annotations, such as timestamps, and blank lines
 			break
 		}
 		if _, err := r.in.ReadSlice('\n'); err != nil {

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// compareKeys is how many keys are compared before clients are switched.
+	// compareSampleSize is the number of keys compared during a cutover.
 	compareKeys = 10_000
 	// clockSkew is how far the clocks of the servers, the cluster and this machine may differ.
 	clockSkew = time.Second
@@ -39,11 +39,11 @@ type comparison struct {
 	differ map[string]bool
 }
 
-// expectation is what a key is at the source.
+// expectation is the state of a key at the source.
 type expectation struct {
-	value    uint64 // its fingerprint
+	value    uint64 // fingerprint of the value
 	expireAt int64
-	exact    bool // else expireAt was computed from a TTL
+	exact    bool // false if expireAt was computed from a TTL
 }
 
 // compare compares a sample of keys, an equal share from each server, and returns their number.
@@ -124,7 +124,7 @@ func measure(e *rdb.Entry) (length, size int64) {
 	return length, size
 }
 
-// answer takes the cluster's reply to PEXPIRETIME or DUMP.
+// handleReply checks the cluster's reply to PEXPIRETIME or DUMP.
 func (c *comparison) answer(name []byte, reply *respclient.Reply) {
 	c.mu.Lock()
 	want := c.want[string(name)]
@@ -133,7 +133,7 @@ func (c *comparison) answer(name []byte, reply *respclient.Reply) {
 	case respclient.Integer:
 		got := parse(reply.Text)
 		difference := max(got, 0) - want.expireAt
-		// A key that is missing shows in its value.
+		// A missing key (-2) is detected when its value is compared.
 		c.judge(name, want, got == -2 || difference == 0 || !want.exact && max(difference, -difference) <= fetchTime.Milliseconds())
 	case respclient.Bulk:
 		var got rdb.Entry

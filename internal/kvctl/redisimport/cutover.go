@@ -19,8 +19,9 @@ const pollEvery = 10 * time.Millisecond
 // errDone ends an iteration early.
 var errDone = errors.New("iteration stopped")
 
-// CutOver pauses the writes at all servers for hold, copies what is left, and compares keys. It returns how many. It succeeds
-// only if the servers are still paused and nothing has changed meanwhile. After an error they take writes again.
+// CutOver pauses writes on all servers for pauseFor, copies the remaining changes, and compares a sample of keys. It
+// returns the number of keys compared. It succeeds only if the servers are still paused and nothing changed in the
+// meantime. On error, it resumes writes.
 func (f *Follower) CutOver(ctx context.Context, hold time.Duration, cluster respcluster.Options) (compared int, err error) {
 	if err := f.checkServers(ctx); err != nil {
 		return 0, err
@@ -33,7 +34,7 @@ func (f *Follower) CutOver(ctx context.Context, hold time.Duration, cluster resp
 		if ctx.Err() == nil && !time.Now().Before(end) {
 			err = fmt.Errorf("the pause of %v ended before the cutover was complete (%w): run it again with a longer --hold", hold, err)
 		}
-		_ = f.onAll(context.WithoutCancel(ctx), "CLIENT", "UNPAUSE") // otherwise the pause ends by itself
+		_ = f.onAll(context.WithoutCancel(ctx), "CLIENT", "UNPAUSE") // if this fails, the pause times out
 	}()
 	if err := f.onAll(ctx, "CLIENT", "PAUSE", strconv.FormatInt(hold.Milliseconds(), 10), "WRITE"); err != nil {
 		return 0, fmt.Errorf("cannot pause writes (requires Redis 6.2 or later): %w. "+
@@ -63,7 +64,7 @@ func (f *Follower) CutOver(ctx context.Context, hold time.Duration, cluster resp
 	return compared, err
 }
 
-// checkServers fails unless the servers that are followed are the ones that take writes now.
+// checkServers returns an error unless the followed servers are still the primaries.
 func (f *Follower) checkServers(ctx context.Context) error {
 	t, err := f.origin.topology(ctx)
 	if err != nil {
@@ -81,7 +82,7 @@ func (f *Follower) checkServers(ctx context.Context) error {
 	})
 }
 
-// onAll sends a command to every server, whatever the others answer.
+// broadcast sends a command to every server, even if it fails on some.
 func (f *Follower) onAll(ctx context.Context, words ...string) error {
 	errs := make([]error, len(f.servers))
 	_ = inParallel(ctx, len(f.servers), func(ctx context.Context, i int) error { // the calls return no errors

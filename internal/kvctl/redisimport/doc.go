@@ -1,8 +1,8 @@
-// Package redisimport imports the data of Redis and Valkey servers into a cluster, from their files or while they run.
+// Package redisimport imports data from Redis and Valkey into a cluster, either from files or from running servers.
 //
-//	Source -> Check: what it holds, and what cannot be imported
-//	       -> Loader -> Writer: to the leader of each key, in batches
+//	Source -> Check: reports the contents, and what cannot be imported
+//	       -> Loader -> Writer: sends batches to the leader of each key
 //
-// Everything arrives, or the caller learns what did not. A source is read twice, so that problems are reported before
-// anything is written. Every write can be repeated, so an interrupted import is simply run again.
+// Every key is either imported or reported to the caller. A source is read twice, so that problems are reported before
+// anything is written. All writes are idempotent, so an interrupted import can simply be run again.
 package redisimport

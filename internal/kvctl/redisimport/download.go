@@ -12,8 +12,8 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// Download returns a snapshot of a server, or one of each primary of its Redis Cluster. Whatever is received is also written to
-// received, from several goroutines.
+// Download fetches a snapshot of a server, or of each primary of its Redis Cluster. The downloaded bytes are also
+// written to received, from several goroutines.
 func Download(ctx context.Context, o *Origin, received io.Writer) (Source, error) {
 	before, err := o.stableTopology(ctx)
 	if err != nil {
@@ -56,7 +56,8 @@ func inParallel(ctx context.Context, n int, f func(ctx context.Context, i int) e
 	return context.Cause(ctx)
 }
 
-// receiveFile keeps the file that a server is about to send until the source is closed.
+// receiveFile stores the snapshot that a server is about to send in a temporary file, which is deleted when the source
+// is closed.
 func receiveFile(ctx context.Context, o *Origin, conn *respclient.Conn, received io.Writer) (Source, error) {
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer stop()
@@ -66,7 +67,7 @@ func receiveFile(ctx context.Context, o *Origin, conn *respclient.Conn, received
 	}
 	err = Receive(conn.Stream(), io.MultiWriter(file, received))
 	if err = errors.Join(err, file.Close()); err != nil {
-		_ = os.Remove(file.Name()) // the error says more
+		_ = os.Remove(file.Name()) // the earlier error takes precedence
 		if errors.Is(err, io.EOF) || isRefusal(err) {
 			err = fmt.Errorf("%w. Check the server's log for the reason. %s", err, scanAdvice)
 		}
@@ -87,6 +88,6 @@ func streamDatabase(received Source) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	_, _ = snapshot.Next() // the notes come first; Check reports errors
+	_, _ = snapshot.Next() // reads the AUX fields; Check reports errors
 	return int(max(parse([]byte(snapshot.Notes()["repl-stream-db"])), 0)), nil
 }

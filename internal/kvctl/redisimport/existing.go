@@ -16,25 +16,25 @@ import (
 const (
 	// mostUncompared is how many existing keys are collected before they are compared.
 	mostUncompared = 20_000
-	// compareWithin is how long that may take. Hash fields that expire sooner are ignored.
+	// compareWindow is the time allowed for the comparison. Hash fields that expire within it are ignored.
 	compareWithin = time.Minute
 )
 
-// existingKeys compares the keys that were not written, because they exist in the cluster, with the source. An equal key has
-// arrived: an interrupted run or an earlier attempt of the same write created it.
+// existingKeys compares keys that already exist in the cluster, and so were not written, with the source. An equal key
+// counts as imported: an interrupted run or an earlier attempt of the same write created it.
 type existingKeys struct {
 	options respcluster.Options
-	// relative is set if the source's expiry times count from now, so that they differ from run to run.
+	// relative is set if the source's expiry times are relative to now, and so differ between runs.
 	relative bool
 
 	mu      sync.Mutex
 	pending map[string]*existingKey
-	reader  *Writer // nil until it is needed
+	reader  *Writer // created on first use
 }
 
-// existingKey is what the source has for a key.
+// existingKey is the source's version of a key that exists in the cluster.
 type existingKey struct {
-	value    uint64 // its fingerprint
+	value    uint64 // fingerprint of the value
 	horizon  int64  // of the fingerprint
 	expireAt int64
 	retried  bool // an earlier attempt may have written it
@@ -58,7 +58,7 @@ func (x *existingKeys) isFull() bool {
 	return len(x.pending) >= mostUncompared
 }
 
-// compare returns the keys that were added since the last call, with differs set. No key may be added meanwhile.
+// compare returns the keys added since the last call, with differs set. It must not run concurrently with add.
 func (x *existingKeys) compare(ctx context.Context) (_ map[string]*existingKey, err error) {
 	if len(x.pending) == 0 {
 		return nil, nil

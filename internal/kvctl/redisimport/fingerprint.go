@@ -9,8 +9,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// fingerprint is equal for equal values, however they are encoded, and 0 for a missing key. Hash fields that expire before
-// horizon are ignored, since two servers drop them at different moments.
+// fingerprint returns a hash of a value that is independent of its encoding, or 0 for a missing key. Hash fields that
+// expire before horizon are ignored, since two servers drop them at different times.
 func fingerprint(e *rdb.Entry, horizon int64) (sum uint64) {
 	if !e.Exists() {
 		return 0
@@ -24,7 +24,7 @@ func fingerprint(e *rdb.Entry, horizon int64) (sum uint64) {
 			return
 		}
 		if x.Score == 0 {
-			x.Score = 0 // not -0
+			x.Score = 0 // normalize -0
 		}
 		sum += hashOf(fmt.Appendf(nil, "%d %g %d %d", e.Kind, x.Score, x.ExpireAt, index), x.Name, x.Value)
 		if e.Kind == store.List {
@@ -61,7 +61,7 @@ func hashOf(parts ...[]byte) uint64 {
 		h.Write(append(number(int64(len(part))), ':'))
 		h.Write(part)
 	}
-	// FNV changes too regularly with its last bytes for hashes to be added up, so they are mixed once more.
+	// FNV mixes its last bytes too weakly for hashes to be summed, so apply a finalizer.
 	sum := h.Sum64()
 	sum = (sum ^ sum>>32) * 0x9e3779b97f4a7c15
 	return sum ^ sum>>29

@@ -16,10 +16,11 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// Follower keeps a cluster equal to a running server, or to all primaries of a Redis Cluster.
+// Follower keeps a cluster in sync with a running server, or with all primaries of a Redis Cluster.
 //
-// It connects as a replica: the server sends a snapshot, and then every command. From a command it takes only the names of
-// the keys, and copies their current values. It stores a checkpoint in the cluster, from which a later run continues.
+// It connects as a replica, so the server sends a snapshot followed by every command. The Follower extracts only the
+// key names from each command, and copies the current values of those keys. It stores a checkpoint in the cluster, from
+// which a later run resumes.
 type Follower struct {
 	Loader  *Loader
 	origin  *Origin
@@ -30,16 +31,16 @@ type Follower struct {
 	listening sync.WaitGroup
 }
 
-// followed is one of the servers.
+// followedServer is the replication and checkpoint state of one server.
 type followed struct {
 	stream
 	// shared is set for a replica or a node of a Redis Cluster. Another server may continue its history, so the checkpoint is also
 	// stored under the replication ID.
 	shared bool
-	keys   []string // under which a checkpoint was found or stored
-	first  Position // at which this run started
+	keys   []string // keys under which a checkpoint was found or stored
+	first  Position // position at which this run started
 	saved  Position
-	when   time.Time // it was saved
+	when   time.Time // time of the last checkpoint
 }
 
 const (
@@ -49,8 +50,9 @@ const (
 	reconnectFor = 10 * time.Minute
 )
 
-// Follow starts to follow an origin. It returns the snapshots of the servers that have no checkpoint, or nil if all have one; the
-// caller loads them before it calls Copy. mayCopyAll is asked before a snapshot is requested.
+// Follow starts following an origin. It returns the snapshots of the servers that have no checkpoint, or nil if all
+// have one; the caller must load them before calling Copy. allowFullSync is called before any snapshot is requested,
+// and can abort by returning an error.
 func Follow(
 	ctx context.Context, o *Origin, l *Loader, cluster respcluster.Options, mayCopyAll func() error, received io.Writer,
 ) (*Follower, Source, error) {
@@ -65,7 +67,7 @@ func Follow(
 	ctx, f.stop = context.WithCancel(ctx)
 	snapshots, err := f.start(ctx, t, mayCopyAll, received)
 	if err != nil {
-		_, _ = snapshots.Close(), f.Close() // the first error says more
+		_, _ = snapshots.Close(), f.Close() // the first error takes precedence
 		return nil, nil, err
 	}
 	if len(snapshots) == 0 {
@@ -101,7 +103,7 @@ func (f *Follower) start(ctx context.Context, t *topology, mayCopyAll func() err
 			}
 		}
 		if err != nil {
-			_ = conn.Close() // of no more use
+			_ = conn.Close() // the earlier error takes precedence
 			return err
 		}
 		s.first = s.at
@@ -143,7 +145,7 @@ func (f *Follower) restoreCheckpoint(ctx context.Context, s *followed) error {
 	return nil
 }
 
-// explain adds what to do to an error after which the checkpoint is of no more use.
+// addAdvice appends recovery instructions to an error that invalidates the checkpoint.
 func (s *followed) explain(err error) error {
 	_, flushed := errors.AsType[errFlushed](err)
 	keyless, _ := errors.AsType[errKeyless](err)
@@ -154,15 +156,15 @@ func (s *followed) explain(err error) error {
 		"keys deleted on the source in the meantime will remain in the cluster", err, strings.Join(s.keys, " and "))
 }
 
-// Copy copies what has changed since the last call. It returns the age of the oldest change, and their number. After an error
-// the checkpoints are still before everything that has not arrived.
+// Copy copies the changes since the last call. It returns the age of the oldest change and the number of changes. Even
+// on error, the checkpoints never advance past a change that was not copied.
 func (f *Follower) Copy(ctx context.Context) (lag time.Duration, changed int, err error) {
 	var oldest time.Time
 	var ended error
 	libraries := false
 	positions := make([]Position, len(f.servers))
 	for i, s := range f.servers {
-		if s.when.IsZero() { // the snapshot is loaded, and need not be again if a change cannot be copied
+		if s.when.IsZero() { // checkpoint the loaded snapshot, so that a later failure does not repeat it
 			if err := f.save(s, s.first); err != nil {
 				return 0, 0, err
 			}
@@ -199,7 +201,7 @@ func (f *Follower) Copy(ctx context.Context) (lag time.Duration, changed int, er
 	return lag, changed, ended
 }
 
-// flush waits for the writes, and fails if anything has not arrived.
+// flush waits for pending writes, and returns an error if any key failed.
 func (f *Follower) flush() error {
 	if err := f.Loader.Flush(); err != nil {
 		return err
@@ -230,10 +232,10 @@ func (f *Follower) copyKeys(ctx context.Context, s *followed, keys map[place]str
 	if len(keys) == 0 || len(f.servers) == 1 {
 		return nil
 	}
-	return f.Loader.Flush() // a key that has moved is read again for the next server, and the newer value must be written last
+	return f.Loader.Flush() // a moved key is read again for the next server, and the newer value must be written last
 }
 
-// put makes a key of the cluster what it is at the server.
+// put writes or deletes a key so that the cluster matches the server.
 func (f *Follower) put(e *rdb.Entry, namesakes map[string]string) error {
 	l := f.Loader
 	name := l.Rules.appendName(nil, e)
@@ -253,11 +255,12 @@ func (f *Follower) put(e *rdb.Entry, namesakes map[string]string) error {
 	if !l.Rules.hasDatabase(e.DB) || collides {
 		return nil
 	}
-	// The key is deleted, has expired, or now has a type that is left out: an earlier value must not stay.
+	// The key was deleted, has expired, or now has a skipped type, so remove any earlier value.
 	return l.writer.Write(name, func(dst []byte) []byte { return respclient.AppendCommand(dst, words("DEL", name)...) })
 }
 
-// copyLibraries copies the function libraries of all servers. These differ while a change is rolled out, but not in the end.
+// copyLibraries copies the function libraries of all servers. They may differ while a change is rolled out, but must
+// agree if final is set.
 func (f *Follower) copyLibraries(ctx context.Context, final bool) error {
 	if f.Loader.Rules.SkipTypes[rdb.Function] {
 		return nil
@@ -270,7 +273,7 @@ func (f *Follower) copyLibraries(ctx context.Context, final bool) error {
 			return err
 		})
 		if final && isRefusal(err) {
-			return nil // the snapshot has brought them, and a change would have failed to be copied
+			return nil // they came with the snapshot, and copying any later change would have failed
 		} else if err != nil {
 			return fmt.Errorf("read the function libraries of %s: %w. Skip them with --skip-types function", s.origin, err)
 		}
@@ -314,7 +317,7 @@ func (f *Follower) Servers() (addresses []string) {
 	return addresses
 }
 
-// Close ends the following.
+// Close stops following and closes the Loader.
 func (f *Follower) Close() error {
 	f.stop()
 	f.listening.Wait()

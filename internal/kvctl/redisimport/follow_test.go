@@ -18,7 +18,7 @@ import (
 	"github.com/ringkv/ringkv/test/need"
 )
 
-// startRedis starts a real server and returns where it is.
+// startRedis starts a real Redis server.
 func startRedis(t *testing.T) *Origin {
 	t.Helper()
 	path := need.Program(t, "redis-server", "redis-server")
@@ -50,7 +50,7 @@ func tell(t *testing.T, conn *respclient.Conn, lines ...string) {
 	}
 }
 
-// change sends commands of all kinds, that are about few keys so that they meet.
+// writeRandomly sends n random writes to a small set of keys, so that they interact.
 func change(t *testing.T, conn *respclient.Conn, random *rand.Rand, n int) {
 	for range n {
 		a, b := random.IntN(20), random.IntN(20)
@@ -62,7 +62,7 @@ func change(t *testing.T, conn *respclient.Conn, random *rand.Rand, n int) {
 	}
 }
 
-// TestTheClusterFollowsAServer through breaks, and goes on where another process ended.
+// Each round kills the replication connection, and resumes from the previous round's checkpoint.
 func TestTheClusterFollowsAServer(t *testing.T) {
 	origin, s := startRedis(t), serve(t, sometimes(1))
 	conn, _, err := origin.connect(t.Context())
@@ -92,7 +92,7 @@ func TestTheClusterFollowsAServer(t *testing.T) {
 		require.Greater(t, compared, 20)
 		tell(t, conn, "CLIENT UNPAUSE")
 		stop()
-		_ = f.Close() // the end of the context
+		_ = f.Close() // fails because ctx is canceled
 	}
 	l := new(Loader)
 	again := serve(t, nil)
@@ -100,7 +100,7 @@ func TestTheClusterFollowsAServer(t *testing.T) {
 	require.NoError(t, l.Load(Scan(t.Context(), origin)))
 	require.NoError(t, l.Close())
 	do(s.c, "DEL ringkv.import:"+origin.String())
-	require.EventuallyWithT(t, func(c *assert.CollectT) { // the last keys may expire between two looks
+	require.EventuallyWithT(t, func(c *assert.CollectT) { // keys may expire between the two reads
 		assert.Equal(c, content(t, again.c), content(t, s.c))
 	}, 10*time.Second, 20*time.Millisecond)
 }

@@ -14,13 +14,13 @@ import (
 )
 
 const (
-	// asideFor is how long an unfinished collection stays.
+	// tempKeyTTL is how long a partly written collection is kept.
 	asideFor = 24 * time.Hour
 	// commandElements is how many elements one command adds.
 	commandElements = 10_000
 )
 
-// asideOf returns a name in the same slot, for a key that is not finished yet.
+// tempKeyFor returns a temporary name in the same slot as key.
 func asideOf(key []byte) []byte {
 	for n := int64(0); ; n++ {
 		name := append(append(bytes.Clone(key), "{importing-"...), strconv.AppendInt(nil, n, 10)...)
@@ -30,8 +30,8 @@ func asideOf(key []byte) []byte {
 	}
 }
 
-// growth returns the commands that add the elements of an entry to a key, which had so many. Those of
-// one group do no harm if they are executed twice.
+// appendCommands yields groups of commands that append the elements of e to key. *total is the number of elements that
+// key already has, and is updated. Each group is idempotent.
 func growth(key []byte, e *rdb.Entry, had *int64) iter.Seq[[][][]byte] {
 	return func(yield func([][][]byte) bool) {
 		g := grower{key: key, kind: e.Kind, had: *had}
@@ -50,12 +50,12 @@ func growth(key []byte, e *rdb.Entry, had *int64) iter.Seq[[][][]byte] {
 	}
 }
 
-// grower puts the commands of a group together.
+// appendBuilder builds one group of commands at a time.
 type grower struct {
 	key   []byte
 	kind  store.Kind
-	had   int64 // elements, before this group
-	count int   // of this group
+	had   int64 // elements before this group
+	count int   // elements in this group
 
 	grow  [][]byte
 	times [][][]byte
@@ -83,8 +83,8 @@ func (g *grower) add(e rdb.Element) {
 	}
 }
 
-// end returns the group and begins the next one. What an earlier try has added to a list is cut off
-// first.
+// end returns the current group and starts the next one. For a list, the group first removes any elements that an
+// earlier attempt appended.
 func (g *grower) end() [][][]byte {
 	var group [][][]byte
 	if g.kind == store.List && g.had > 0 {
@@ -99,7 +99,7 @@ func (g *grower) end() [][][]byte {
 	return group
 }
 
-// words are the parts of a command.
+// makeArgs builds a command from strings and byte slices.
 func words(parts ...any) [][]byte {
 	out := make([][]byte, len(parts))
 	for i, p := range parts {

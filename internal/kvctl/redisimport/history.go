@@ -11,14 +11,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 )
 
-// history is append-only files: mostly a snapshot, and the commands since. Keys of the snapshot that no
-// command names go their way as those of any other; the rest is put together in memory first.
+// aofSource reads an append-only file, which is usually a snapshot followed by commands. Snapshot keys that no command
+// touches are streamed directly; the others are rebuilt in memory first.
 type history struct {
 	progress
-	parts   []string // in their order
+	parts   []string // file paths, in order
 	writer  string
 	remarks []string
-	done    *replay // nil: nothing was executed yet
+	done    *replay // nil until the commands are replayed
 	touched map[place]bool
 	all     bool // commands may have changed any key
 }
@@ -57,7 +57,7 @@ func (h *history) isTouched(e *rdb.Entry) bool {
 
 func (h *history) misfits(r *Rules) []string { return h.done.misfits(r) }
 
-// replay executes the commands on what they are about.
+// replay loads the keys that the commands touch, and executes the commands on them.
 func (h *history) replay() error {
 	h.touched = map[place]bool{}
 	db := 0
@@ -80,7 +80,7 @@ func (h *history) replay() error {
 			done.add(e)
 		}
 		return nil
-	}, func(args [][]byte) { _ = done.run(args) }) // misfits reports what failed
+	}, func(args [][]byte) { _ = done.run(args) }) // failures are reported by blockers
 	if h.done = done; done.multi && len(h.remarks) == 0 {
 		h.remark("The log ends inside a transaction, which is skipped, as in Redis.")
 	}
@@ -93,7 +93,7 @@ func (h *history) remark(text string) {
 	}
 }
 
-// walk reads all files. Without a function for entries snapshots are only passed over.
+// walk reads all files. If entry is nil, snapshots are skipped.
 func (h *history) walk(entry func(*rdb.Entry) error, command func(args [][]byte)) error {
 	for i, path := range h.parts {
 		if err := h.walkPart(path, entry, command); err != nil {
@@ -146,7 +146,7 @@ func (h *history) walkPart(path string, entry func(*rdb.Entry) error, command fu
 	}
 }
 
-// isSnapshot tells whether a file begins as a snapshot does.
+// isSnapshot reports whether head starts with an RDB magic string.
 func isSnapshot(head []byte) bool {
 	return bytes.HasPrefix(head, []byte("REDIS")) || bytes.HasPrefix(head, []byte("VALKE"))
 }

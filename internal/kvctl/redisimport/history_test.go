@@ -16,7 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// logOf returns lines of words as a log has them.
+// encodeAOF encodes space-separated commands in the append-only file format.
 func logOf(lines ...string) []byte {
 	var out []byte
 	for _, l := range lines {
@@ -25,8 +25,7 @@ func logOf(lines ...string) []byte {
 	return out
 }
 
-// TestALogIsExecuted: what commands of a log did to keys of any slots and databases arrives, and what they
-// did to keys that a cluster cannot have is told.
+// Commands are replayed across slots and databases, and keys of unsupported types are reported.
 func TestALogIsExecuted(t *testing.T) {
 	old := newContext()
 	do(old, "SET base 1")
@@ -44,7 +43,7 @@ func TestALogIsExecuted(t *testing.T) {
 	manifest := "file base.rdb seq 1 type b\nfile old.aof seq 1 type h\nfile incr.aof seq 1 type i\n"
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "appendonly.aof.manifest"), []byte(manifest), 0o600))
 
-	var preamble bytes.Buffer // the same as one file, as Redis 4 to 6 have it
+	var preamble bytes.Buffer // the single-file format of Redis 4 to 6
 	w := rdb.NewWriter(&preamble, "aof-preamble", "1")
 	snapshot := old.Store.Snapshot()
 	defer snapshot.Release()
@@ -82,7 +81,8 @@ func TestALogIsExecuted(t *testing.T) {
 	}
 }
 
-// imported loads a file with the given content, and returns the cluster or what does not fit.
+// importContent imports a file with the given content. It returns the server, or a description of what blocked the
+// import.
 func imported(t *testing.T, content []byte, rules Rules) (*server, string) {
 	t.Helper()
 	source, err := Open("-", bytes.NewReader(content))
@@ -146,7 +146,7 @@ func TestALogIsReplayedAsRedisLoadsIt(t *testing.T) {
 		{logOf("XGROUP CREATE old g $"), map[string]string{"XLEN old": ":1", "XGROUP DESTROY old g": ":1"}},
 		{logOf("SORT list BY weight:* STORE sorted"), map[string]string{"LRANGE sorted 0 -1": "*2 $1 b $1 a"}},
 		{logOf("EVAL redis.call('incr','undeclared') 0"), map[string]string{"GET undeclared": "$1 6"}},
-		{ // deadlines that have passed by now were extended in time
+		{ // deadlines that are now in the past were extended before they passed
 			logOf("SET a 1 PXAT 1000", "PERSIST a", "PEXPIREAT old 1000", "XADD old 2-1 a b", "PERSIST old",
 				"SET b 1 PXAT 1000", "EXPIRE b 100"),
 			map[string]string{"EXISTS a b": ":2", "XLEN old": ":2"},

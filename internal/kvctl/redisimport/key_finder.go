@@ -14,12 +14,13 @@ type keyFinder struct {
 	ranges map[string]keyRange // by command
 }
 
-// keyRange is where a command's keys are. If step is 0, the server has to look at the arguments.
+// keyRange gives the positions of a command's keys. If step is 0, they depend on the arguments and require COMMAND
+// GETKEYS.
 type keyRange struct{ first, last, step int }
 
 func (f *keyFinder) close() {
 	if f.conn != nil {
-		_ = f.conn.Close() // it has only read
+		_ = f.conn.Close() // read-only connection
 	}
 }
 
@@ -53,7 +54,7 @@ func (f *keyFinder) keys(ctx context.Context, args [][]byte, db int) (keys []pla
 		question = append(question, string(arg))
 	}
 	reply, err := f.ask(ctx, question...)
-	if err != nil && !isRefusal(err) { // a command without keys is refused
+	if err != nil && !isRefusal(err) { // the server returns an error for a command without keys
 		return nil, err
 	}
 	for i := range reply.Elements {
@@ -76,7 +77,7 @@ func (f *keyFinder) rangeOf(ctx context.Context, name string) (r keyRange, err e
 		if first := int(parse(about[3].Text)); first > 0 && !movable {
 			r = keyRange{first, int(parse(about[4].Text)), int(parse(about[5].Text))}
 		}
-	case singleKeyCommands[name] || foreignType(name) != "": // the user may not run COMMAND
+	case singleKeyCommands[name] || foreignType(name) != "": // the user lacks permission for COMMAND
 		r = keyRange{1, 1, 1}
 	}
 	if f.ranges == nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// largeKey is a collection that is written in parts. It grows under a temporary name, so that clients never see half of it,
-// and what an interruption leaves behind expires.
+// largeKey is a collection that is written in parts. It is built under a temporary name with a TTL, so that clients
+// never see it incomplete and an interrupted import leaves nothing permanent behind.
 type largeKey struct {
 	name, aside []byte
 	elements    int64
@@ -19,14 +19,14 @@ type largeKey struct {
 
 func (k *largeKey) fail(err error) error { return fmt.Errorf("key %s: %w", described(k.name), err) }
 
-// begin starts to write the key l.name.
+// beginLarge starts writing the key l.name in parts.
 func (l *Loader) begin() (*largeKey, error) {
 	k := &largeKey{name: bytes.Clone(l.name), aside: asideOf(l.name)}
 	_, err := l.writer.Do(k.name, words("DEL", k.aside))
 	return k, err
 }
 
-// abandon removes what was written of the key that e is a part of, and ignores its later parts.
+// abandon deletes the partly written key that e belongs to, and ignores its remaining parts.
 func (l *Loader) abandon(e *rdb.Entry) (err error) {
 	if l.large != nil {
 		_, err = l.writer.Do(l.large.name, words("DEL", l.large.aside))
@@ -97,7 +97,7 @@ func expiryCommand(key []byte, expireAt int64) [][]byte {
 	return words("PEXPIREAT", key, number(expireAt))
 }
 
-// finish gives a collection its own name.
+// finishLarge sets a collection's expiry time and renames it to its final name.
 func (l *Loader) finish(k *largeKey, expireAt int64) error {
 	if _, err := l.writer.Do(k.name, expiryCommand(k.aside, expireAt)); err != nil {
 		return k.fail(err)
@@ -108,7 +108,7 @@ func (l *Loader) finish(k *largeKey, expireAt int64) error {
 	}
 	reply, err := l.writer.Do(k.name, words(rename, k.aside, k.name))
 	switch {
-	case err != nil && !strings.Contains(err.Error(), "no such key"): // else an earlier attempt has renamed it
+	case err != nil && !strings.Contains(err.Error(), "no such key"): // "no such key": an earlier attempt renamed it
 		return k.fail(err)
 	case err == nil && string(reply.Text) == "0":
 		l.noteExisting(k, expireAt)
@@ -119,8 +119,8 @@ func (l *Loader) finish(k *largeKey, expireAt int64) error {
 	return nil
 }
 
-// noteExisting has an existing key compared with the collection that was written under a temporary name. One that is too large
-// for DUMP counts as different.
+// queueComparison schedules an existing key for comparison with the collection written under the temporary name. A
+// collection that is too large for DUMP counts as different.
 func (l *Loader) noteExisting(k *largeKey, expireAt int64) {
 	if !l.KeepExisting {
 		if reply, err := l.writer.Do(k.name, words("DUMP", k.aside)); err == nil {

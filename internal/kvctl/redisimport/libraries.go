@@ -79,7 +79,7 @@ func (r *reader) libraries(ctx context.Context) (libraries, error) {
 	return parseLibraries(reply.Text)
 }
 
-// takeLibrary loads a library, unless the cluster has the same already.
+// importLibrary loads a function library, unless the cluster already has identical code.
 func (l *Loader) takeLibrary(e *rdb.Entry) error {
 	name := string(e.Key)
 	reply, err := l.writer.Do(nil, words("FUNCTION", "DUMP"))
@@ -114,7 +114,7 @@ func (l *Loader) takeLibrary(e *rdb.Entry) error {
 	return nil
 }
 
-// Libraries returns the names of the function libraries that have arrived.
+// Libraries returns the names of the imported function libraries.
 func (l *Loader) Libraries() []string { return slices.Sorted(maps.Keys(l.libraries)) }
 
 // syncLibraries makes the imported libraries equal to the source's. Other libraries of the cluster are left alone.

@@ -17,7 +17,7 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// Loader writes the keys of a source into a cluster. Its counters may be looked at meanwhile.
+// Loader writes the keys of a source to a cluster. Its counters may be read concurrently.
 type Loader struct {
 	Rules Rules
 	// Replace overwrites keys that exist in the cluster. Otherwise they are kept, and compared with the source.
@@ -29,12 +29,13 @@ type Loader struct {
 	Written, Kept atomic.Int64
 
 	mu sync.Mutex
-	// refused are the keys that failed, with the reasons. kept are the existing keys that are not known to equal the source's.
+	// failed lists the keys that failed, with the reasons. kept lists the existing keys that are not known to equal the
+	// source's.
 	refused, kept Sample
 	existing      existingKeys
 
 	writer    *Writer
-	large     *largeKey // that is being written; nil: none
+	large     *largeKey // the key being written in parts, or nil
 	dropping  bool      // the remaining parts of the current key are ignored
 	libraries map[string]bool
 	name      []byte
@@ -43,7 +44,7 @@ type Loader struct {
 // longestRestore is the size up to which a collection is written with one RESTORE.
 const longestRestore = 4 << 20
 
-// mostRefused is how many keys may be refused before it is given up.
+// maxFailures is the number of failed keys at which the import is aborted.
 const mostRefused = 100
 
 // Open connects to the cluster.
@@ -54,10 +55,10 @@ func (l *Loader) Open(ctx context.Context, o respcluster.Options) (err error) {
 	return err
 }
 
-// Close waits until everything is written.
+// Close flushes pending writes and closes the connections.
 func (l *Loader) Close() error { return cmp.Or(l.Flush(), l.existing.close(), l.writer.Close()) }
 
-// Flush waits until everything that was taken so far is written and counted.
+// Flush waits until all entries passed so far are written and counted.
 func (l *Loader) Flush() error {
 	if err := l.writer.Flush(); err != nil {
 		return err
@@ -76,7 +77,7 @@ func (l *Loader) Flush() error {
 	return err
 }
 
-// Load writes everything that the rules take. What does not fit is added to Refused.
+// Load writes all entries that the rules allow. Entries that cannot be imported are added to Failed.
 func (l *Loader) Load(s Source) error {
 	now := time.Now()
 	l.existing.relative = hasRelativeExpiry(s)
@@ -90,7 +91,7 @@ func (l *Loader) Load(s Source) error {
 		if v == taken {
 			return l.Take(e)
 		}
-		if v.isMisfit() && !e.More { // a running server can have changed since Check
+		if v.isMisfit() && !e.More { // a live server may have changed since Check
 			l.refuse(Describe(e), v.advice(e))
 		}
 		return l.abandon(e)
@@ -101,7 +102,7 @@ func (l *Loader) Load(s Source) error {
 	return l.Flush()
 }
 
-// Refused returns the keys and libraries that did not arrive.
+// Failed returns the keys and libraries that could not be imported.
 func (l *Loader) Refused() Sample {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -131,8 +132,8 @@ func (l *Loader) keep(key []byte) {
 	l.kept.add(func() string { return described(key) })
 }
 
-// Take writes a key, a part of one, or a function library. Large values are written in several commands under a temporary
-// name, and renamed when they are complete.
+// Import writes a key, a part of a key, or a function library. Large values are written in several commands under a
+// temporary name, and renamed when complete.
 func (l *Loader) Take(e *rdb.Entry) error {
 	if e.Foreign == rdb.Function {
 		return l.takeLibrary(e)
@@ -170,7 +171,7 @@ func (l *Loader) takeString(e *rdb.Entry) (err error) {
 		}
 		err = l.writer.Write(l.name, func(dst []byte) []byte { return respclient.AppendCommand(dst, set...) })
 		if err == nil && len(value.Name) > longestRestore {
-			err = l.writer.Flush() // so that few long values are in memory
+			err = l.writer.Flush() // bounds the number of large values in memory
 		}
 	})
 	if !sound {
@@ -179,7 +180,7 @@ func (l *Loader) takeString(e *rdb.Entry) (err error) {
 	return err
 }
 
-// appendRestore adds the command that makes a collection.
+// appendRestore appends the RESTORE command for e to dst.
 func (l *Loader) appendRestore(dst []byte, e *rdb.Entry) []byte {
 	words := [][]byte{[]byte("RESTORE"), l.name, strconv.AppendInt(nil, e.ExpireAt, 10), e.AppendPayload(nil), []byte("ABSTTL")}
 	if l.Replace {
@@ -188,7 +189,7 @@ func (l *Loader) appendRestore(dst []byte, e *rdb.Entry) []byte {
 	return respclient.AppendCommand(dst, words...)
 }
 
-// answer takes note of a reply. Any goroutine may call it.
+// handleReply records the result of a write. It is safe for concurrent use.
 func (l *Loader) answer(key []byte, reply *respclient.Reply) {
 	err, _ := reply.Err().(respclient.ServerError) //nolint:errorlint // as the reply gave it, never wrapped
 	switch err.Prefix() {
@@ -201,7 +202,7 @@ func (l *Loader) answer(key []byte, reply *respclient.Reply) {
 	}
 }
 
-// answerExists handles a SET or RESTORE that found its key in the cluster. Any goroutine may call it.
+// handleExists handles a SET or RESTORE whose key already exists. It is safe for concurrent use.
 func (l *Loader) answerExists(key, command []byte, retried bool) {
 	if !l.KeepExisting || retried {
 		if e, err := entryOf(command); err == nil {

@@ -22,7 +22,7 @@ import (
 
 const realFile = "../../kv/rdb/testdata/redis74.rdb"
 
-// fits are rules by which everything else in realFile fits.
+// skipUnsupportedRules returns rules under which realFile has no blockers.
 func fits() Rules {
 	return Rules{Prefixes: map[int]string{3: "three:"}, SkipTypes: map[string]bool{"stream": true, "function": true}}
 }
@@ -42,7 +42,7 @@ func load(t *testing.T, path string, l *Loader, s *server) {
 	require.NoError(t, source.Close())
 }
 
-// writeFile writes what a store has, as Redis would.
+// writeFile writes the contents of a store as an RDB file.
 func writeFile(t *testing.T, path string, c *command.Context) {
 	t.Helper()
 	var state, file bytes.Buffer
@@ -56,8 +56,7 @@ func writeFile(t *testing.T, path string, c *command.Context) {
 	require.NoError(t, os.WriteFile(path, file.Bytes(), 0o600))
 }
 
-// TestEverythingArrivesWhateverBreaks: large collections come in parts, and a part that was written twice
-// must not be there twice.
+// Large collections are written in parts, and a retried part must not be duplicated.
 func TestEverythingArrivesWhateverBreaks(t *testing.T) {
 	old := newContext()
 	for _, fill := range []string{"RPUSH list", "SADD set", "HSET hash f", "ZADD zset 1"} {
@@ -229,7 +228,7 @@ func TestLibrariesArriveOrAreNamed(t *testing.T) {
 	require.Contains(t, found.Misfits()[0], `function library "other" fails`)
 }
 
-// entries is a source in memory.
+// entries is an in-memory Source.
 type entries struct {
 	Source
 	all []*rdb.Entry
@@ -299,7 +298,7 @@ func TestARetriedWriteIsCountedAsWhatItWas(t *testing.T) {
 	require.Equal(t, Sample{1, []string{`"there"`}}, l.KeptKeys())
 }
 
-// TestAStreamArrivesInParts with its groups and pending entries, also those whose entry is gone, while every second part is retried.
+// Groups and pending entries, including those whose entry was deleted, must survive while every second part is retried.
 func TestAStreamArrivesInParts(t *testing.T) {
 	old := newContext()
 	old.Now -= 60_000

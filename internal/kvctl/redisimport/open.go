@@ -13,8 +13,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 )
 
-// Open returns the source that a path is: a snapshot, an append-only file, its directory or manifest, or a text file of
-// commands. "-" is in, which is kept in a temporary file until Close.
+// Open opens a snapshot, an append-only file, its directory or manifest, or a text file of commands. If path is "-", it
+// reads in, which is buffered in a temporary file until Close.
 func Open(path string, in io.Reader) (Source, error) {
 	if path == "-" {
 		return openInput(in)
@@ -47,7 +47,7 @@ func Open(path string, in io.Reader) (Source, error) {
 	case isSnapshot(head):
 		snapshotFile, err := rdb.NewFile(unpacked)
 		if err == nil {
-			_, err = snapshotFile.Next() // the notes come first
+			_, err = snapshotFile.Next() // reads the AUX fields
 		}
 		if err != nil && !errors.Is(err, io.EOF) {
 			return nil, fmt.Errorf("%s: %w", path, err)
@@ -72,7 +72,7 @@ var errNoFormat = errors.New("not a Redis or Valkey file: expected a dump.rdb, a
 
 const logWriter = "Redis or Valkey, as an append-only file"
 
-// openLog opens a single append-only file. It refuses one part of several, unless the others are empty.
+// openAOF opens a single append-only file. It rejects one part of a multi-part file, unless the other parts are empty.
 func openLog(path string) (Source, error) {
 	manifests, _ := filepath.Glob(filepath.Join(filepath.Dir(path), "*.manifest"))
 	for _, manifest := range manifests {
@@ -98,13 +98,13 @@ func hasData(path string) bool {
 	return err != nil || commands
 }
 
-// openFolder opens an append-only file of Redis 7 or later, which has several parts. A manifest says which:
+// openDir opens the multi-part append-only file of Redis 7 or later. A manifest lists its parts:
 //
 //	file appendonly.aof.1.base.rdb seq 1 type b
 //	file appendonly.aof.1.incr.aof seq 1 type i
 func openFolder(path string) (Source, error) {
 	found, err := filepath.Glob(filepath.Join(path, "*.manifest"))
-	if err == nil && len(found) == 0 { // perhaps it is the server's own folder
+	if err == nil && len(found) == 0 { // path may be the server's data directory
 		found, err = filepath.Glob(filepath.Join(path, "*", "*.manifest"))
 	}
 	if err != nil {
@@ -144,7 +144,7 @@ func openManifest(path string) (*history, error) {
 			return nil, fmt.Errorf("%s: cannot parse the line %.200q", path, line)
 		case kind == "b":
 			h.parts = slices.Insert(h.parts, 0, part)
-		case kind == "i": // h is a part that a rewrite has replaced
+		case kind == "i": // type h parts were superseded by a rewrite
 			h.parts = append(h.parts, part)
 		}
 	}
@@ -154,7 +154,7 @@ func openManifest(path string) (*history, error) {
 	return h, nil
 }
 
-// input is a source that came by a pipe.
+// tempFileSource is a Source backed by a temporary file, which Close deletes.
 type input struct {
 	Source
 	path string
@@ -177,7 +177,7 @@ func openInput(in io.Reader) (Source, error) {
 			return &input{s, file.Name()}, nil
 		}
 	}
-	_ = os.Remove(file.Name()) // the error before says more
+	_ = os.Remove(file.Name()) // the earlier error takes precedence
 	if errors.Is(err, errNoFormat) {
 		return nil, fmt.Errorf("the input is %w", errNoFormat)
 	}

@@ -16,19 +16,18 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// Origin is a server that runs, whose keys are taken over.
+// Origin is a running server to import from.
 type Origin struct {
 	// OnlyNode imports this server alone even if it is a node of a Redis Cluster.
 	OnlyNode bool
 
 	address string
 	login   respclient.Login
-	secure  *tls.Config // nil: without TLS
+	secure  *tls.Config // nil for plain TCP
 }
 
-// ParseOrigin reads redis://USER:PASSWORD@HOST:PORT, or rediss:// for TLS. Without a password it is that of
-// the environment variable REDISCLI_AUTH. authorities is a file with certificates to trust; "": those of
-// the system.
+// ParseOrigin parses redis://USER:PASSWORD@HOST:PORT, or rediss:// for TLS. The password defaults to $REDISCLI_AUTH.
+// caFile holds the CA certificates to trust; if it is "", the system roots are used.
 func ParseOrigin(text, authorities string) (*Origin, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Hostname() == "" || u.Scheme != "redis" && u.Scheme != "rediss" || strings.Trim(u.Path, "/") != "" {
@@ -61,7 +60,7 @@ func ParseOrigin(text, authorities string) (*Origin, error) {
 	return o, nil
 }
 
-// String is the server's address.
+// String returns the server's address.
 func (o *Origin) String() string { return o.address }
 
 // at returns another server of the same Redis Cluster, with the same credentials. An address without a host is on o's host.
@@ -71,14 +70,14 @@ func (o *Origin) at(host, port string) *Origin {
 	}
 	other := *o
 	other.address = net.JoinHostPort(host, port)
-	if o.secure != nil && net.ParseIP(host) == nil { // nodes that announce an IP address have certificates for the name given
+	if o.secure != nil && net.ParseIP(host) == nil { // for an IP address, verify the name that the user gave
 		other.secure = o.secure.Clone()
 		other.secure.ServerName = host
 	}
 	return &other
 }
 
-// countedConn counts what is read.
+// countedConn counts the bytes read.
 type countedConn struct {
 	net.Conn
 	read atomic.Int64
@@ -91,7 +90,7 @@ func (c *countedConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// connect connects, and logs in.
+// connect dials the server and authenticates.
 func (o *Origin) connect(ctx context.Context) (*respclient.Conn, *countedConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectTime)
 	defer cancel()
@@ -102,7 +101,7 @@ func (o *Origin) connect(ctx context.Context) (*respclient.Conn, *countedConn, e
 	if o.secure != nil {
 		secured := tls.Client(socket, o.secure)
 		if err := secured.HandshakeContext(ctx); err != nil {
-			_ = socket.Close() // of no use
+			_ = socket.Close() // the handshake error takes precedence
 			return nil, nil, fmt.Errorf("%s: %w", o.address, err)
 		}
 		socket = secured
@@ -111,7 +110,7 @@ func (o *Origin) connect(ctx context.Context) (*respclient.Conn, *countedConn, e
 	conn := respclient.NewConn(counted)
 	if o.login.Given() {
 		command := o.login.Command()
-		if o.login.User == "" { // servers before Redis 6 know no users
+		if o.login.User == "" { // servers before Redis 6 have no user names
 			command = []string{"AUTH", o.login.Password}
 		}
 		_, err = conn.Do(ctx, command...)
@@ -120,7 +119,7 @@ func (o *Origin) connect(ctx context.Context) (*respclient.Conn, *countedConn, e
 		_, err = conn.Do(ctx, "PING")
 	}
 	if err != nil {
-		_ = conn.Close() // nothing was asked yet
+		_ = conn.Close() // the earlier error takes precedence
 		return nil, nil, fmt.Errorf("%s: %w", o.address, err)
 	}
 	return conn, counted, nil

@@ -16,17 +16,17 @@ import (
 )
 
 const (
-	// fetchKeys is how many keys are asked for at a time.
+	// fetchBatchSize is the number of keys requested per pipeline.
 	fetchKeys = 200
-	// fetchTime is how long the answers may take.
+	// fetchTimeout bounds the wait for replies.
 	fetchTime = 2 * time.Minute
 )
 
-// reader reads keys of a server.
+// reader reads keys from one server.
 type reader struct {
 	conn  *respclient.Conn
 	db    int
-	exact bool // it tells the moment at which a key expires, not only how long that is
+	exact bool // the server supports PEXPIRETIME, not only PTTL
 }
 
 func (o *Origin) reader(ctx context.Context) (*reader, error) {
@@ -39,7 +39,7 @@ func (o *Origin) reader(ctx context.Context) (*reader, error) {
 	return &reader{conn: conn, exact: err == nil || moved}, nil
 }
 
-// isSelectRefused reports whether a server does not have a database.
+// isSelectRefused reports whether err means that the server lacks the selected database.
 func isSelectRefused(err error) bool {
 	refusal, _ := errors.AsType[respclient.ServerError](err)
 	return strings.Contains(string(refusal), "DB index is out of range") || strings.Contains(string(refusal), "SELECT is not allowed")
@@ -56,7 +56,7 @@ func (r *reader) choose(ctx context.Context, db int) error {
 	return err
 }
 
-// redirect is where a node of a Redis Cluster says that a key is.
+// redirect is a MOVED or ASK reply from a Redis Cluster node.
 type redirect struct {
 	host, port string
 	ask        bool // the slot is being migrated there
@@ -75,7 +75,7 @@ func redirectOf(err error) (to redirect, ok bool) {
 // errResharded is the error for keys that have moved where no redirect can be followed.
 var errResharded = errors.New("slots are moving between the nodes of the Redis Cluster")
 
-// fetch calls f for each of the keys as it is now. The entry of one that does not exist has no value.
+// fetch calls f with the current value of each key. The entry of a missing key has no value.
 func (r *reader) fetch(ctx context.Context, db int, keys [][]byte, f func(*rdb.Entry) error) error {
 	moved, err := r.fetchOwn(ctx, db, keys, false, f)
 	if err == nil && len(moved) > 0 {
@@ -84,8 +84,8 @@ func (r *reader) fetch(ctx context.Context, db int, keys [][]byte, f func(*rdb.E
 	return err
 }
 
-// fetchOwn is fetch for the keys that this node has. It returns the others, by redirect. asking is for keys that an ASK has
-// redirected here.
+// fetchOwn is like fetch, but returns the keys that this node does not own, grouped by redirect. asking must be set for
+// keys that an ASK redirected here.
 func (r *reader) fetchOwn(
 	ctx context.Context, db int, keys [][]byte, asking bool, f func(*rdb.Entry) error,
 ) (map[redirect][][]byte, error) {
@@ -129,7 +129,7 @@ func (r *reader) fetchOwn(
 			}
 			if e.IsCompactHash() {
 				compact = append(compact, &e)
-			} else if err := cmp.Or(f(&e), ctx.Err(), r.conn.SetDeadline(time.Now().Add(fetchTime))); err != nil { // f can take long
+			} else if err := cmp.Or(f(&e), ctx.Err(), r.conn.SetDeadline(time.Now().Add(fetchTime))); err != nil { // f may be slow
 				return nil, err
 			}
 		}
@@ -156,7 +156,7 @@ func (r *reader) read(asking bool, replies ...*respclient.Reply) (refusal error)
 	return refusal
 }
 
-// scan calls f for the names of a database's keys, some at a time.
+// scan calls f with batches of the key names in a database.
 func (r *reader) scan(ctx context.Context, db int, f func(keys [][]byte) error) error {
 	if err := r.choose(ctx, db); err != nil {
 		return err

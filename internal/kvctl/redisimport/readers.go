@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 )
 
-// readers reads keys from the servers that are followed. It reconnects, and follows the redirects of a Redis Cluster.
+// readerPool reads keys from the followed servers. It reconnects as needed and follows Redis Cluster redirects.
 type readers struct {
 	servers map[string]*Origin
 	open    map[string]*reader
@@ -25,7 +25,7 @@ func newReaders(servers []*Origin) *readers {
 
 func (rs *readers) close() {
 	for _, r := range rs.open {
-		_ = r.conn.Close() // it has only read
+		_ = r.conn.Close() // read-only connection
 	}
 }
 
@@ -39,7 +39,7 @@ func (rs *readers) once(ctx context.Context, server *Origin, f func(*reader) err
 		rs.open[server.address] = r
 	}
 	if err = f(r); err != nil {
-		_ = r.conn.Close() // it has only read
+		_ = r.conn.Close() // read-only connection
 		delete(rs.open, server.address)
 	}
 	return err
@@ -50,7 +50,7 @@ type finalError struct{ error }
 
 func (e finalError) Unwrap() error { return e.error }
 
-// retry is once, repeated while the server is unreachable.
+// retry is like once, but retries while the server is unreachable.
 func (rs *readers) retry(ctx context.Context, server *Origin, f func(*reader) error) error {
 	var lost time.Time
 	for {
@@ -66,11 +66,11 @@ func (rs *readers) retry(ctx context.Context, server *Origin, f func(*reader) er
 	}
 }
 
-// mostRedirects is how often a key may be redirected. Nodes disagree for a moment at the end of a slot's migration.
+// maxRedirects bounds the redirects per key. Nodes briefly disagree at the end of a slot migration.
 const mostRedirects = 100
 
-// fetch calls put for each of the keys as it is now, wherever it has moved. Before a key is passed to put a second time,
-// flush is called.
+// fetch calls put with the current value of each key, following redirects. It calls flush before passing any key to put
+// a second time.
 func (rs *readers) fetch(ctx context.Context, server *Origin, db int, keys [][]byte, put func(*rdb.Entry) error, flush func() error) error {
 	type request struct {
 		server    *Origin

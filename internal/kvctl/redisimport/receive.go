@@ -11,14 +11,14 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// markBytes is how long the mark is that ends a file of unknown length.
+// eofMarkLen is the length of the marker that terminates a snapshot of unknown length.
 const markBytes = 40
 
-// Receive copies the file that a server sends after SYNC or PSYNC. Before it come empty lines as long as
-// the server is not ready, and then a line:
+// Receive copies the snapshot that a server sends after SYNC or PSYNC. The server sends empty lines until it is ready,
+// and then one of these headers:
 //
-//	$length       so many bytes follow
-//	$EOF:mark     the file follows, and the mark; then the server waits
+//	$length       followed by that many bytes
+//	$EOF:mark     followed by the snapshot and the mark; then the server waits
 func Receive(in *bufio.Reader, to io.Writer) error {
 	line := ""
 	for line == "" {
@@ -44,7 +44,7 @@ func Receive(in *bufio.Reader, to io.Writer) error {
 
 func receiveMarked(in *bufio.Reader, to io.Writer, mark []byte) error {
 	room := make([]byte, 256<<10)
-	kept := 0 // bytes at the beginning of room that may be some of the mark
+	kept := 0 // bytes at the start of buf that may be a prefix of the mark
 	for {
 		n, err := in.Read(room[kept:])
 		have := room[:kept+n]

@@ -15,11 +15,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// replay executes logged commands on scratch databases, and the cluster receives the result. So transactions stay atomic, and
-// the keys of one command need not share a slot.
+// replay executes logged commands on scratch databases, and only the result is imported. This keeps transactions
+// atomic, and the keys of a command need not share a slot.
 type replay struct {
 	now time.Time
-	// live lets keys expire as on a running server. It is for commands that a person wrote, as opposed to a server's log.
+	// live makes keys expire as on a running server. It is set for handwritten commands, as opposed to a server's log.
 	live bool
 
 	stores    map[int]*scratch
@@ -27,21 +27,21 @@ type replay struct {
 	db        int
 	queued    [][][]byte // since MULTI
 	multi     bool
-	elements  int64 // of the collection that is being added in parts
+	elements  int64 // elements added so far to the current multi-part collection
 
-	// unknown are the keys whose value the replay could not compute.
+	// unknown holds the keys whose values the replay could not compute.
 	unknown map[place]unknownValue
 	// failed counts the commands that could not be executed and whose keys are not known, by description.
 	failed map[string]int
 	// failedFunctions counts the same for FUNCTION.
 	failedFunctions map[string]int
-	// idempotent are the streams whose producer IDs the scratch databases have dropped.
+	// idempotent lists the streams whose producer IDs the scratch databases dropped.
 	idempotent []place
 }
 
 // unknownValue says why a key's value is not known. One of the fields is set.
 type unknownValue struct {
-	// foreign is the key's type, which ringkv does not have.
+	// foreign is the key's type, if ringkv does not support it.
 	foreign string
 	// failure describes the command that could not be executed.
 	failure string
@@ -91,7 +91,7 @@ func (p *replay) add(e *rdb.Entry) {
 	at := place{e.DB, string(e.Key)}
 	switch {
 	case e.Foreign == rdb.Function:
-		_ = p.function(words("FUNCTION", "LOAD", "REPLACE", e.Code)) // it is counted
+		_ = p.function(words("FUNCTION", "LOAD", "REPLACE", e.Code)) // recorded in failedFunctions
 	case e.Foreign != "":
 		p.unknown[at] = unknownValue{foreign: e.Foreign}
 	case !e.IsEmpty():
@@ -132,7 +132,7 @@ func (p *replay) restore(e *rdb.Entry) error {
 	return err
 }
 
-// run executes a command. If it fails, the replay also remembers which data is affected; see misfits.
+// run executes a command. On failure, it also records the affected data; see blockers.
 func (p *replay) run(args [][]byte) (err error) {
 	t, isTransfer := parseTransfer(args, p.db)
 	switch name := commandName(args); {
@@ -282,7 +282,7 @@ func (p *replay) change(args [][]byte) error {
 	return errors.New(failure)
 }
 
-// overwrites reports whether a command's result is independent of what a key held.
+// overwrites reports whether a command's result is independent of the key's previous value.
 func overwrites(spec *command.Spec, args [][]byte, k command.KeyArg) bool {
 	switch spec.Name {
 	case "set":
@@ -295,7 +295,7 @@ func overwrites(spec *command.Spec, args [][]byte, k command.KeyArg) bool {
 
 // inherit marks the keys written by a command that depends on an unknown value.
 func (p *replay) inherit(spec *command.Spec, args [][]byte, written []place, cause unknownValue) {
-	if cause.foreign != "" && spec.Group != "generic" { // only these keep a key's type
+	if cause.foreign != "" && spec.Group != "generic" { // only generic commands preserve a key's type
 		cause = unknownValue{failure: describeFailure(args, fmt.Errorf("it uses a key of type %s", cause.foreign))}
 	}
 	for _, at := range written {
@@ -325,7 +325,7 @@ func (p *replay) changeUnknown(args [][]byte, err error) error {
 	return errors.New(p.unknown[at].failure)
 }
 
-// misfits names the data that failed commands affect, unless the rules leave it out.
+// blockers describes the data affected by failed commands, unless the rules skip it.
 func (p *replay) misfits(r *Rules) []string {
 	const advice = "Import a snapshot instead: the dump.rdb that SAVE writes, or the running server"
 	keys := map[string]*Sample{}

@@ -11,25 +11,25 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// Rules say what is taken over, and how it is called then.
+// Rules selects the keys to import and determines their names in the cluster.
 type Rules struct {
-	// Prefixes are put before the keys of databases, which come into database 0 then. The others keep
-	// their numbers, as far as a cluster has them.
+	// Prefixes maps source databases to key prefixes. Their keys are imported into database 0 with that prefix. Other
+	// databases keep their numbers, if the cluster supports them.
 	Prefixes map[int]string `json:"prefixes,omitempty"`
-	// SkipDatabases and SkipTypes leave out what is in them: 1, or "stream".
+	// SkipDatabases and SkipTypes list the database numbers and type names (such as "stream") to omit.
 	SkipDatabases map[int]bool    `json:"skipDatabases,omitempty"`
 	SkipTypes     map[string]bool `json:"skipTypes,omitempty"`
-	// SkipLong leaves out what has strings that are longer than MaxBytes.
+	// SkipLong omits keys that contain a string longer than MaxBytes.
 	SkipLong bool `json:"skipLong,omitempty"`
 }
 
-// MaxBytes is the longest string that a cluster takes.
+// MaxBytes is the maximum length of a string in a cluster.
 const MaxBytes = command.MaxValueBytes
 
-// kindNames are what TYPE answers.
+// kindNames holds the type names that TYPE returns.
 var kindNames = [...]string{store.String: "string", store.Hash: "hash", store.List: "list", store.Set: "set", store.SortedSet: "zset", store.Stream: "stream"}
 
-// TypeOf returns the name of what a key holds, as SkipTypes has it.
+// TypeOf returns the name of an entry's type, as used in SkipTypes.
 func TypeOf(e *rdb.Entry) string {
 	if e.Foreign != "" {
 		return e.Foreign
@@ -37,7 +37,7 @@ func TypeOf(e *rdb.Entry) string {
 	return kindNames[e.Kind]
 }
 
-// verdict is what becomes of a key.
+// verdict classifies a key for import.
 type verdict int
 
 const (
@@ -45,10 +45,10 @@ const (
 	skipped
 	expired
 	empty
-	foreign  // no cluster has that type
-	homeless // its database has no prefix
+	foreign  // ringkv does not support the type
+	homeless // the database is out of range and has no prefix
 	tooLong
-	idempotent // a stream that remembers producer IDs
+	idempotent // a stream with XADD IDMP state
 )
 
 // IDMP in Rules.SkipTypes imports streams without the producer IDs that XADD IDMP records.
@@ -80,12 +80,12 @@ func (r *Rules) judge(e *rdb.Entry, now time.Time) verdict {
 	return taken
 }
 
-// isMisfit reports whether a key can be neither imported nor left out.
+// isBlocker reports whether a key cannot be imported and the rules do not skip it.
 func (v verdict) isMisfit() bool {
 	return v == foreign || v == homeless || v == tooLong || v == idempotent
 }
 
-// advice says why an entry is a misfit, and which flag handles it.
+// advice explains why an entry blocks the import, and which flag resolves that.
 func (v verdict) advice(e *rdb.Entry) string {
 	switch v {
 	case foreign:
@@ -104,14 +104,14 @@ func (r *Rules) hasDatabase(db int) bool {
 	return !r.SkipDatabases[db] && (prefixed || db < ring.Databases)
 }
 
-// isInFirst tells whether the keys of a database come into number 0.
+// mapsToDB0 reports whether the keys of a database are imported into database 0.
 func (r *Rules) isInFirst(db int) bool {
 	_, known := r.Prefixes[db]
 	return db == 0 || known
 }
 
-// appendName adds the name under which the cluster stores a key. Its port for cluster clients takes such
-// names, too.
+// appendName appends the name under which the cluster stores a key. The port for cluster clients also accepts these
+// names.
 func (r *Rules) appendName(dst []byte, e *rdb.Entry) []byte {
 	if prefix, known := r.Prefixes[e.DB]; known {
 		return append(append(dst, prefix...), e.Key...)
@@ -119,7 +119,7 @@ func (r *Rules) appendName(dst []byte, e *rdb.Entry) []byte {
 	return ring.Spread.Stored(dst, e.DB, e.Key)
 }
 
-// Describe is a key for people.
+// Describe formats an entry's name for messages.
 func Describe(e *rdb.Entry) string {
 	if e.Foreign == rdb.Function {
 		return fmt.Sprintf("function library %.100q", e.Key)
@@ -127,7 +127,7 @@ func Describe(e *rdb.Entry) string {
 	return describe(e.DB, e.Key)
 }
 
-// described is a key of the cluster for people.
+// describeStored formats a stored key name for messages.
 func described(stored []byte) string { return describe(ring.Named(stored)) }
 
 func describe(db int, key []byte) string {

@@ -9,17 +9,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 )
 
-// scanned is the keys of a server that runs, read one after the other. Those that change meanwhile are
-// from different moments.
+// scanSource reads the keys of a running server with SCAN. The result is not a consistent snapshot.
 type scanned struct {
 	progress
 	ctx    context.Context //nolint:containedctx // a source is used within one command
 	origin *Origin
-	// unread is why the function libraries could not be read, if so.
+	// librariesErr is the error from reading the function libraries, if any.
 	unread error
 }
 
-// Scan returns the keys of a server as a source: for servers that let nobody follow them.
+// Scan returns a Source that scans a server's keys. It is for servers that do not allow replication.
 func Scan(ctx context.Context, o *Origin) Source { return &scanned{ctx: ctx, origin: o} }
 
 // Writer implements Source.

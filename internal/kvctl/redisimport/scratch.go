@@ -15,10 +15,10 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// scratch is a database in this process, on which commands are executed before their result is imported.
+// scratchDB is an in-process database on which commands are executed before their result is imported.
 type scratch struct{ command.Context }
 
-// frozen is the time at which no key has expired.
+// frozenTime is a clock value at which no key has expired.
 const frozen = 1
 
 func newScratch() *scratch {
@@ -39,7 +39,7 @@ func (s *scratch) run(spec *command.Spec, args [][]byte) ([]byte, error) {
 	if spec.Run == nil {
 		return nil, respclient.ServerError("ERR this command does not act on keys")
 	}
-	if scripts.Runs(spec) && spec.Flags&command.Internal == 0 { // in the newest dialect of Lua; no log entry is made here
+	if scripts.Runs(spec) && spec.Flags&command.Internal == 0 { // use the newest Lua dialect, since no log entry is written
 		spec, args = scripts.Command(spec, args, &scripts.Asker{Format: formats.Latest})
 	}
 	call := command.NewCall(spec, args, 2)
@@ -123,7 +123,7 @@ func bulk(reply []byte) []byte {
 	return content[:len(content)-2]
 }
 
-// eachOf calls f for the keys of a store, in parts as a file has them.
+// eachOf calls f for each key of a store, splitting large collections into parts as for an RDB file.
 func eachOf(st *store.Store, f func(*rdb.Entry) error) error {
 	snapshot := st.Snapshot()
 	defer snapshot.Release()
@@ -141,7 +141,7 @@ func eachOf(st *store.Store, f func(*rdb.Entry) error) error {
 		if err == nil {
 			err = w.Close()
 		}
-		_ = state.CloseWithError(err) // never fails, as the next
+		_ = state.CloseWithError(err) // CloseWithError never fails
 		_ = toFile.CloseWithError(err)
 	}()
 	defer func() {

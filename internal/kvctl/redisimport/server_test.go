@@ -21,8 +21,8 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// server is a cluster of one node, with one store. fail, if set, is asked before each command whether
-// there is trouble.
+// server is a fake single-node cluster with one store. If fail is set, it is called before each command to choose a
+// fault.
 type server struct {
 	listener net.Listener
 	mu       sync.Mutex
@@ -34,9 +34,9 @@ type trouble int
 
 const (
 	none   trouble = iota
-	down           // an election: it is not executed
-	unsure         // it is executed, and nobody knows
-	hangUp         // it is executed, and the connection ends
+	down           // not executed, as during an election
+	unsure         // executed, but the reply says that the outcome is unknown
+	hangUp         // executed, then the connection is closed
 )
 
 func newContext() *command.Context {
@@ -138,7 +138,7 @@ func execute(c *command.Context, args [][]byte) []byte {
 	return bytes.Clone(call.Out.Buf)
 }
 
-// do executes a line of words.
+// do executes a space-separated command.
 func do(c *command.Context, line string) string {
 	return strings.TrimRight(strings.ReplaceAll(string(execute(c, words(toAny(strings.Fields(line))...))), "\r\n", " "), " ")
 }
@@ -150,7 +150,7 @@ func toAny(all []string) (out []any) {
 	return out
 }
 
-// content returns what a store has, as a value for each key. Sets and hashes are put into an order.
+// content returns a canonical description of each key in a store, independent of the order of sets and hashes.
 func content(t *testing.T, c *command.Context) map[string]string {
 	t.Helper()
 	var state, file bytes.Buffer
@@ -166,7 +166,7 @@ func content(t *testing.T, c *command.Context) map[string]string {
 	all, now := map[string]string{}, time.Now().UnixMilli()
 	require.NoError(t, eachEntry(f, func(e *rdb.Entry) error {
 		if e.ExpireAt != 0 && e.ExpireAt <= now {
-			return nil // nobody sees it any more
+			return nil // expired
 		}
 		elements := map[string]int{}
 		require.True(t, rdb.ReadValue(e.Type, e.Value, func(x rdb.Element) {
@@ -182,7 +182,7 @@ func content(t *testing.T, c *command.Context) map[string]string {
 	return all
 }
 
-// sometimes returns trouble of all kinds, every now and then.
+// randomFaults returns a function that injects a random fault into about 1% of commands.
 func sometimes(seed uint64) func() trouble {
 	random := rand.New(rand.NewPCG(seed, 0))
 	return func() trouble {

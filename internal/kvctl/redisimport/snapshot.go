@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 )
 
-// snapshot is a file that SAVE, BGSAVE or redis-cli --rdb wrote.
+// snapshot is an RDB file written by SAVE, BGSAVE or redis-cli --rdb.
 type snapshot struct {
 	progress
 	path   string
@@ -61,7 +61,7 @@ func checkEnd(rest io.Reader) error {
 	return nil
 }
 
-// writerOf says who wrote a file, as far as it was read.
+// writerOf describes the server that wrote a file, based on the AUX fields read so far.
 func writerOf(f *rdb.File) string {
 	notes := f.Notes()
 	who := "Redis " + cmp.Or(notes["redis-ver"], "of unknown version")
@@ -71,7 +71,7 @@ func writerOf(f *rdb.File) string {
 	return who + ", format " + f.Version()
 }
 
-// countedFile is an open file whose progress is counted.
+// countedFile is a file that reports read progress.
 type countedFile struct {
 	counted
 	*os.File

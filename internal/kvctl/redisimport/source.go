@@ -8,29 +8,28 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 )
 
-// Source has the keys of a server.
+// Source provides the keys of a server.
 type Source interface {
-	// Each calls f for every key, each time from the first one on, until f returns an error. A large
-	// collection comes in parts.
+	// Each calls f for every key until f returns an error. Each call starts from the beginning. A large collection is
+	// delivered in parts.
 	Each(f func(*rdb.Entry) error) error
-	// Progress is how much of the bytes was read in this round, and how many there are; 0: that is
-	// not known.
+	// Progress returns the bytes read in the current pass and the total, which is 0 if unknown.
 	Progress() (done, total int64)
-	// Writer says which server wrote the data, as far as that is known.
+	// Producer describes the server that wrote the data, if known.
 	Writer() string
-	// Remarks are what people should know about it.
+	// Warnings returns notes about the data to show to the user.
 	Remarks() []string
-	// Close removes what was kept to read it again.
+	// Close deletes any temporary files.
 	Close() error
 }
 
-// progress counts the bytes of a file. Any goroutine may look.
+// progress tracks how much of a source has been read. It is safe for concurrent use.
 type progress struct{ done, total atomic.Int64 }
 
 // Progress implements Source.
 func (p *progress) Progress() (done, total int64) { return p.done.Load(), p.total.Load() }
 
-// counted is a reader that tells how much was read of it.
+// countingReader adds the number of bytes read to a counter.
 type counted struct {
 	io.Reader
 	done *atomic.Int64

@@ -13,17 +13,17 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// Position is a place in what a server tells its replicas.
+// Position is a position in a server's replication stream.
 type Position struct {
-	ID     string // of the history that the offset is in
+	ID     string // replication ID
 	Offset int64
-	DB     int // that is selected there
+	DB     int // database selected at Offset
 }
 
-// String is what ParsePosition reads.
+// String formats the position for ParsePosition.
 func (p Position) String() string { return fmt.Sprintf("%s %d %d", p.ID, p.Offset, p.DB) }
 
-// ParsePosition returns the zero Position for what is none.
+// ParsePosition parses the result of Position.String. It returns the zero Position if text is invalid.
 func ParsePosition(text string) (p Position) {
 	if _, err := fmt.Sscanf(text, "%s %d %d", &p.ID, &p.Offset, &p.DB); err != nil {
 		return Position{}
@@ -31,10 +31,10 @@ func ParsePosition(text string) (p Position) {
 	return p
 }
 
-// ErrForgotten means that a server does not know any more what it said after a position.
+// ErrBacklogLost means that the server's replication backlog no longer includes the requested position.
 var ErrForgotten = errors.New("the server's replication backlog no longer has the changes needed to resume")
 
-// errFlushed is the command that has changed everything at a server.
+// errFlushed is the name of a command that flushed or swapped whole databases on the source.
 type errFlushed string
 
 // Error implements error.
@@ -53,31 +53,31 @@ func (e errKeyless) Error() string {
 	return fmt.Sprintf("%q was run on the source, and its effect is unknown: start the import over", string(e))
 }
 
-// ackEvery is how often a server hears how far its replica is; after a minute without it gives up.
+// ackInterval is how often REPLCONF ACK is sent. The server drops a replica that is silent for a minute.
 const ackEvery = time.Second
 
-// stream follows a server as a replica does, and notes which keys change. What they are then is read from
-// the server when their turn comes: so nothing is done twice or half, whatever the command was.
+// replStream follows a server's replication stream and records which keys change. Their values are later read from the
+// server, so no command is applied twice or partially.
 type stream struct {
 	origin *Origin
 	rules  *Rules
 
 	mu      sync.Mutex
-	at      Position  // all before it was noted
-	changes changes   // since take
-	lost    time.Time // when the connection broke; zero while there is one
-	err     error     // why it has ended
+	at      Position  // all changes before it are recorded
+	changes changes   // since the last drain
+	lost    time.Time // zero while connected
+	err     error     // why the stream ended
 }
 
-// changes are what a server has changed in some period.
+// changes is the set of keys and libraries that changed during some period.
 type changes struct {
 	keys      map[place]struct{}
 	libraries bool
 	since     time.Time // of the first change, or zero
 }
 
-// begin connects as a replica, from a position on, or from now on if that is zero: then the server is
-// about to send a file, which the caller receives before it calls follow.
+// begin connects as a replica and resumes at s.at. If s.at is zero, the server starts a full sync, and the caller must
+// receive the snapshot before calling follow.
 func (s *stream) begin(ctx context.Context) (*respclient.Conn, *countedConn, error) {
 	conn, counted, err := s.origin.connect(ctx)
 	if err != nil {
@@ -85,7 +85,7 @@ func (s *stream) begin(ctx context.Context) (*respclient.Conn, *countedConn, err
 	}
 	err = s.handshake(ctx, conn)
 	if err != nil {
-		_ = conn.Close() // of no more use
+		_ = conn.Close() // the handshake error takes precedence
 		if _, refused := errors.AsType[respclient.ServerError](err); refused {
 			err = fmt.Errorf("%w. %s", err, scanAdvice)
 		}
@@ -113,7 +113,7 @@ func (s *stream) handshake(ctx context.Context, conn *respclient.Conn) error {
 		return err
 	}
 	answer := ""
-	for answer == "" { // empty lines mean: wait
+	for answer == "" { // empty lines are keep-alives
 		line, err := conn.Stream().ReadString('\n')
 		if err != nil {
 			return err
@@ -141,7 +141,7 @@ func (s *stream) handshake(ctx context.Context, conn *respclient.Conn) error {
 	return fmt.Errorf("%w: %.100q", respclient.ErrProtocol, answer)
 }
 
-// follow notes what changes until the connection or the context ends, and closes the connection.
+// follow records changes until the connection fails or ctx is canceled, and then closes the connection.
 func (s *stream) follow(ctx context.Context, conn *respclient.Conn, counted *countedConn) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -173,8 +173,8 @@ func (s *stream) follow(ctx context.Context, conn *respclient.Conn, counted *cou
 	}
 }
 
-// acknowledge keeps the connection alive. It always reports offset 0, so that WAIT does not count kvctl as a replica that could
-// take over with a write.
+// acknowledge keeps the connection alive. It always reports offset 0, so that WAIT does not count kvctl as a replica
+// that has a write.
 func acknowledge(ctx context.Context, conn *respclient.Conn) {
 	defer conn.Close()
 	ticker := time.NewTicker(ackEvery)
@@ -213,7 +213,7 @@ func (s *stream) setLost(since time.Time) {
 	s.lost = since
 }
 
-// isBreak reports whether reconnecting can help.
+// isTransient reports whether reconnecting may resolve err.
 func isBreak(err error) bool {
 	_, flushed := errors.AsType[errFlushed](err)
 	_, keyless := errors.AsType[errKeyless](err)
@@ -223,13 +223,13 @@ func isBreak(err error) bool {
 	return !flushed && !keyless && !errors.Is(err, ErrForgotten) && !errors.Is(err, respclient.ErrProtocol)
 }
 
-// isRefusal reports whether an error is a server's reply.
+// isServerError reports whether err is an error reply from the server.
 func isRefusal(err error) bool {
 	_, ok := errors.AsType[respclient.ServerError](err)
 	return ok
 }
 
-// sleep returns false if the context ends first.
+// sleep waits for d. It returns false if ctx is canceled first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():
@@ -263,7 +263,7 @@ func (s *stream) position() (Position, error) {
 	return s.at, s.err
 }
 
-// take returns the changes since the last call, and the position that all of them are before.
+// drain returns the changes since the last call, and the position just after them.
 func (s *stream) take() (c changes, at Position, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

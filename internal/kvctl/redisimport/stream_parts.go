@@ -12,10 +12,10 @@ import (
 const (
 	// mostPendingRestored is how many pending entries one RESTORE may have. They take far longer to restore than their size suggests.
 	mostPendingRestored = 10_000
-	// partWords and partBytes are the size at which a part of a stream is sent.
+	// A part of a stream is sent when it reaches partArgs arguments or partBytes bytes.
 	partWords = 10_000
 	partBytes = 1 << 20
-	// mostIDs is how many IDs one command names.
+	// maxIDsPerCommand is the maximum number of entry IDs in one command.
 	mostIDs = 1000
 )
 

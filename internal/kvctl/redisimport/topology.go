@@ -42,7 +42,7 @@ func readInfo(ctx context.Context, conn *respclient.Conn) (serverInfo, error) {
 	return info, nil
 }
 
-// with calls f with a connection of its own, which has connectTime for its questions.
+// withConn calls f with a new connection and a context that expires after connectTimeout.
 func (o *Origin) with(ctx context.Context, f func(context.Context, *respclient.Conn) error) error {
 	conn, _, err := o.connect(ctx)
 	if err != nil {
@@ -62,7 +62,7 @@ func (o *Origin) info(ctx context.Context) (info serverInfo, err error) {
 	return info, err
 }
 
-// topology is the servers that together have all keys of an origin.
+// topology is the set of servers that together hold all keys of an origin.
 type topology struct {
 	servers []*Origin
 	// slots has the address of each slot's primary. It is nil unless a whole Redis Cluster is imported.
@@ -126,7 +126,8 @@ func (t *topology) readSlots(seed *Origin, reply *respclient.Reply) error {
 	return nil
 }
 
-// stableTopology is topology for a copy that does not follow changes, and so would miss a key that moves meanwhile.
+// stableTopology is like topology, but fails during a slot migration. It is for one-time copies, which would miss a key
+// that moves.
 func (o *Origin) stableTopology(ctx context.Context) (*topology, error) {
 	t, err := o.topology(ctx)
 	if err != nil || t.slots == nil {
@@ -190,7 +191,8 @@ func (o *Origin) Inspect(ctx context.Context, cutover bool) (remarks []string, e
 	return remarks, nil
 }
 
-// checkPrimary refuses a cutover at a server whose pause would not stop the writes.
+// checkPrimary returns an error if pausing the server would not stop writes, or if it does not report its replication
+// offset.
 func (o *Origin) checkPrimary(info serverInfo) error {
 	switch {
 	case info.isReplica():

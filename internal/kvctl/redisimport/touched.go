@@ -8,13 +8,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// place is a key in a database.
+// keyRef identifies a key in a database.
 type place struct {
 	db  int
 	key string
 }
 
-// effect is what a command in an append-only file or a replication stream acts on.
+// effect describes the data that a command in an append-only file or replication stream accesses.
 type effect struct {
 	written, read []place
 	// databases are flushed or swapped; allDatabases means that all are flushed.

@@ -11,7 +11,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// unpack returns what is in a compressed file, or the file itself if it is none.
+// decompress returns a reader for the decompressed content of in. Uncompressed input is passed through.
 func unpack(in io.Reader) (*bufio.Reader, error) {
 	const enough = 256 << 10
 	file := bufio.NewReaderSize(in, enough)

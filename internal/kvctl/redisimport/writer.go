@@ -15,40 +15,39 @@ import (
 )
 
 const (
-	// writers is how many batches are under way. The leaders put what comes together into one entry
-	// of their logs.
+	// writeConcurrency is the number of batches in flight. Leaders combine concurrent commands into one log entry.
 	writers = 8
-	// batchCommands and batchBytes are about how much a batch has.
+	// batchCommands and batchBytes are the approximate size limits of a batch.
 	batchCommands = 1000
 	batchBytes    = 256 << 10
-	// answerTime is how long the answers to a batch are waited for.
+	// replyTimeout bounds the wait for the replies to a batch.
 	answerTime = time.Minute
-	// patience is how long a command is sent again that fails for what passes, such as an election.
+	// retryTimeout is how long a command is retried after transient errors, such as an election.
 	patience = 2 * time.Minute
-	// pause is how long nothing is sent after that.
+	// retryDelay is the wait between retries.
 	pause = 50 * time.Millisecond
 )
 
-// Writer writes to a cluster, each command to the leader of its key. It is used by one goroutine. What
-// is not surely executed is sent again, so executing it twice must do no harm.
+// Writer sends commands to a cluster, each to the leader of its key. Commands with an unknown outcome are retried, so
+// they must be idempotent. A Writer is not safe for concurrent use.
 type Writer struct {
 	routes *respcluster.Routes
 	answer func(key []byte, reply *respclient.Reply)
-	// exists, if set, is called instead of answer for a SET NX or RESTORE that found its key. If retried is set, an earlier
-	// attempt may have created it.
+	// onExists, if set, is called instead of onReply for a SET NX or RESTORE whose key exists. If retried is set, an
+	// earlier attempt may have created the key.
 	exists  func(key, command []byte, retried bool)
 	ctx     context.Context
 	stop    context.CancelCauseFunc
 	batches chan *batch
-	room    sync.Pool // of batches
+	room    sync.Pool // of *batch
 	open    *batch
-	own     links // for Do
+	own     links // connections used by Do
 	running sync.WaitGroup
-	pending sync.WaitGroup // batches that were handed over
+	pending sync.WaitGroup // dispatched batches that have not finished
 }
 
-// NewWriter connects to a cluster. answer is called with the last reply to every command of Write, on
-// any goroutine.
+// NewWriter connects to a cluster. onReply is called with the final reply to each command passed to Write, from any
+// goroutine.
 func NewWriter(ctx context.Context, o respcluster.Options, answer func(key []byte, reply *respclient.Reply)) (*Writer, error) {
 	routes, err := respcluster.NewRoutes(ctx, o)
 	if err != nil {
@@ -70,8 +69,8 @@ func NewWriter(ctx context.Context, o respcluster.Options, answer func(key []byt
 	return w, nil
 }
 
-// Write sends one command about a key soon, in no order with those about other keys. add appends it to
-// what is sent.
+// Write queues a command for key. It is not ordered with respect to commands for other keys. add must append the
+// encoded command to dst.
 func (w *Writer) Write(key []byte, add func(dst []byte) []byte) error {
 	b := w.open
 	r := request{slot: int(ring.Slot(key)), key: [2]int{len(b.keys), len(b.keys) + len(key)}, from: len(b.commands)}
@@ -85,7 +84,7 @@ func (w *Writer) Write(key []byte, add func(dst []byte) []byte) error {
 	return w.hand()
 }
 
-// hand gives the open batch to a goroutine that is free.
+// dispatch passes the current batch to an idle worker.
 func (w *Writer) hand() error {
 	if len(w.open.requests) > 0 {
 		w.pending.Add(1)
@@ -99,15 +98,14 @@ func (w *Writer) hand() error {
 	return context.Cause(w.ctx)
 }
 
-// Flush sends what is left and waits for all answers.
+// Flush sends the queued commands and waits for all replies.
 func (w *Writer) Flush() error {
 	err := w.hand()
 	w.pending.Wait()
 	return cmp.Or(err, context.Cause(w.ctx))
 }
 
-// Do executes commands about one key, one after the other, and returns the last reply. An error reply
-// to any of them is an error.
+// Do executes commands for one key in order, and returns the last reply. It returns an error if any reply is an error.
 func (w *Writer) Do(key []byte, commands ...[][]byte) (*respclient.Reply, error) {
 	var out []byte
 	for _, c := range commands {
@@ -139,10 +137,10 @@ func (w *Writer) Do(key []byte, commands ...[][]byte) (*respclient.Reply, error)
 // errMoved is the error for a command that another server has to execute.
 var errMoved = errors.New("the leader has changed")
 
-// Stop ends the writing for a reason, which later calls return.
+// Stop aborts the writer. Later calls return reason.
 func (w *Writer) Stop(reason error) { w.stop(reason) }
 
-// Close is Flush, and ends the connections.
+// Close flushes the writer and closes its connections.
 func (w *Writer) Close() error {
 	err := w.Flush()
 	close(w.batches)
@@ -176,7 +174,7 @@ func (w *Writer) reply(b *batch, r *request, reply *respclient.Reply) {
 	}
 }
 
-// wait pauses before something is sent again, or returns why it is not.
+// waitToRetry sleeps before a retry. It returns an error if retryTimeout has elapsed or ctx is canceled.
 func wait(ctx context.Context, began time.Time, failed error) error {
 	if time.Since(began) > patience {
 		return fmt.Errorf("the cluster has not accepted a write for %v: %w", patience, failed)
@@ -189,8 +187,8 @@ func wait(ctx context.Context, began time.Time, failed error) error {
 	}
 }
 
-// passes tells whether an error may be gone in a moment: a lost connection, or an election in which the
-// command was not executed, or perhaps was.
+// isRetryable reports whether err is transient, such as a lost connection or an election. The command may or may not
+// have been executed.
 func passes(err error) bool {
 	answer, answered := errors.AsType[respclient.ServerError](err)
 	if !answered {
@@ -203,7 +201,7 @@ func passes(err error) bool {
 	return false
 }
 
-// batch is commands that are sent together.
+// batch is a group of commands that are sent together.
 type batch struct {
 	keys, commands []byte
 	requests       []request
@@ -212,14 +210,14 @@ type batch struct {
 // request is a command of a batch.
 type request struct {
 	slot     int
-	key      [2]int // where it is in keys
-	from, to int    // where it is in commands
+	key      [2]int // start and end in batch.keys
+	from, to int    // start and end in batch.commands
 	done     bool
 	// attempted is set once the command has been sent without a final reply.
 	attempted bool
 }
 
-// exchange sends what is not done yet, to all servers at once. It returns the last error that passes.
+// exchange sends the unfinished requests to their servers concurrently. It returns the last retryable error.
 func (b *batch) exchange(ctx context.Context, l *links, answer func(*batch, *request, *respclient.Reply)) error {
 	l.begin()
 	for i := range b.requests {
@@ -265,18 +263,18 @@ func (b *batch) exchange(ctx context.Context, l *links, answer func(*batch, *req
 	return failed
 }
 
-// links are connections to all servers, for one goroutine.
+// links holds one goroutine's connections to the servers.
 type links struct {
 	routes *respcluster.Routes
 	all    map[string]*link
 	busy   []*link
 }
 
-// link is one of them, with what is to be sent.
+// link is a connection to one server, with its queued commands.
 type link struct {
 	*respcluster.Link
 	out    []byte
-	sent   []int // which requests they are
+	sent   []int // indexes of the queued requests
 	failed error
 }
 
@@ -290,7 +288,7 @@ func (l *links) to(server string) *link {
 	return l.all[server]
 }
 
-// queue makes a command one of those that a server is sent next.
+// queue adds a command to the next exchange with server.
 func (l *links) queue(server string, request int, command []byte) {
 	link := l.to(server)
 	if len(link.sent) == 0 {
@@ -300,7 +298,7 @@ func (l *links) queue(server string, request int, command []byte) {
 	link.sent = append(link.sent, request)
 }
 
-// begin forgets what was sent.
+// reset clears the queued commands.
 func (l *links) begin() {
 	for _, b := range l.busy {
 		b.out, b.sent, b.failed = b.out[:0], b.sent[:0], nil

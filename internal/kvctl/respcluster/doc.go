@@ -1,3 +1,3 @@
-// Package respcluster is what a client of Redis Cluster needs besides a connection: it knows which
-// server has each slot, and keeps a link to each. When to send a command again is up to who sends it.
+// Package respcluster provides the routing for a Redis Cluster client: a slot map and a link to each server. Retries
+// are left to the caller.
 package respcluster

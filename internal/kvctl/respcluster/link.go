@@ -8,14 +8,14 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// Link is a connection to one server, made when it is needed. One goroutine uses it at a time.
+// Link is a lazily established connection to one server. It is not safe for concurrent use.
 type Link struct {
-	// Server is the one, as the cluster names it.
+	// Server is the address that the cluster advertises.
 	Server string
-	// Reply is the answer that is being taken.
+	// Reply is the reply being processed.
 	Reply respclient.Reply
 
-	address string // where it is reached
+	address string // the address to dial
 	login   respclient.Login
 	conn    *respclient.Conn
 }
@@ -25,13 +25,13 @@ func NewLink(address string, l respclient.Login) *Link {
 	return &Link{Server: address, address: address, login: l}
 }
 
-// Link returns a new link to a server that the cluster names.
+// Link returns a new link to a server, given its advertised address.
 func (r *Routes) Link(server string) *Link {
 	return &Link{Server: server, address: r.reach(server), login: r.options.Login}
 }
 
-// Exchange sends so many commands and calls take for each answer, in their order. After an error the
-// connection is dropped, and the commands without an answer may have been executed or not.
+// Exchange sends n encoded commands and calls onReply for each reply, in order. After an error the connection is
+// closed, and unanswered commands may or may not have been executed.
 func (l *Link) Exchange(ctx context.Context, timeout time.Duration, commands []byte, n int, take func()) error {
 	err := l.try(ctx, timeout, commands, n, take)
 	if err != nil {
@@ -48,8 +48,8 @@ func (l *Link) try(ctx context.Context, timeout time.Duration, commands []byte, 
 		}
 		l.conn = conn
 	}
-	// The end of the context ends the wait for an answer, too. It may come when the link has dropped
-	// the connection already.
+	// Stop waiting for replies when ctx is done. The callback may run after the link has dropped the connection, so it
+	// captures conn.
 	conn := l.conn
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer stop()
@@ -68,10 +68,10 @@ func (l *Link) try(ctx context.Context, timeout time.Duration, commands []byte, 
 	return nil
 }
 
-// Close drops the connection; the next exchange makes a new one.
+// Close closes the connection. The next Exchange reconnects.
 func (l *Link) Close() {
 	if l.conn != nil {
-		_ = l.conn.Close() // of no more use
+		_ = l.conn.Close() // the connection is being discarded
 		l.conn = nil
 	}
 }

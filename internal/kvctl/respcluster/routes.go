@@ -15,36 +15,34 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// MaxRedirects bounds how often a command is sent on.
+// MaxRedirects is the maximum number of redirects to follow for one command.
 const MaxRedirects = 5
 
-// askAgain is the shortest time between two questions who serves what.
+// minRefreshInterval is the minimum time between two fetches of the slot map.
 const askAgain = 100 * time.Millisecond
 
-// Options say how to find the servers.
+// Options configures Routes.
 type Options struct {
-	// Addresses are those that are asked who serves what, as host:port.
+	// Addresses are the seed servers, as host:port, from which the slot map is fetched.
 	Addresses []string
-	// Reach says where a server that the cluster names can be reached from here, if that is
-	// elsewhere.
+	// Reach maps the addresses that the cluster advertises to the addresses to dial, where they differ.
 	Reach map[string]string
-	// Login is who connections log in as, if anybody.
+	// Login holds the credentials for connections, if any.
 	Login respclient.Login
-	// Timeout is how long an answer is waited for.
+	// Timeout limits the wait for a reply.
 	Timeout time.Duration
 }
 
-// Routes know which server has each slot: as CLUSTER SLOTS said, and MOVED since. They are safe for
-// concurrent use.
+// Routes maps slots to servers, based on CLUSTER SLOTS and later MOVED replies. It is safe for concurrent use.
 type Routes struct {
 	options Options
-	slots   [ring.Slots]atomic.Pointer[string] // addresses as the cluster names them
+	slots   [ring.Slots]atomic.Pointer[string] // advertised addresses
 
 	mu    sync.Mutex
-	asked time.Time // when the cluster was asked the last time; guarded by mu
+	asked time.Time // guarded by mu
 }
 
-// NewRoutes asks the cluster, and fails if there is a slot that nobody has.
+// NewRoutes fetches the slot map. It fails if any slot is unassigned.
 func NewRoutes(ctx context.Context, o Options) (*Routes, error) {
 	r := &Routes{options: o}
 	if err := r.ask(ctx); err != nil {
@@ -61,7 +59,7 @@ func NewRoutes(ctx context.Context, o Options) (*Routes, error) {
 // Of returns the server of a slot.
 func (r *Routes) Of(slot int) string { return *r.slots[slot].Load() }
 
-// reach is where a server is reached from here.
+// dialAddress returns the address to dial for an advertised one.
 func (r *Routes) reach(server string) string {
 	if address := r.options.Reach[server]; address != "" {
 		return address
@@ -69,8 +67,8 @@ func (r *Routes) reach(server string) string {
 	return server
 }
 
-// Moved remembers where an error reply sends a command to, and returns that; false if
-// the reply is none of that kind. from is the server that answered.
+// Moved updates the map from a MOVED reply sent by the server from, and returns the new server. It returns false for
+// any other reply.
 func (r *Routes) Moved(reply *respclient.Reply, from string) (string, bool) {
 	if reply.Kind != respclient.Failure {
 		return "", false
@@ -84,7 +82,7 @@ func (r *Routes) Moved(reply *respclient.Reply, from string) (string, bool) {
 		return "", false
 	}
 	to := words[2]
-	if strings.HasPrefix(to, ":") { // the host that answered, at another port
+	if strings.HasPrefix(to, ":") { // same host, different port
 		host, _, _ := net.SplitHostPort(from)
 		to = net.JoinHostPort(host, to[1:])
 	}
@@ -92,18 +90,18 @@ func (r *Routes) Moved(reply *respclient.Reply, from string) (string, bool) {
 	return to, true
 }
 
-// Broken asks the cluster again after a connection broke: who had its slots may have
-// lost them. It keeps what is known if nobody answers.
+// Refresh fetches the slot map again after a connection failure, since the server may have lost its slots. If no server
+// responds, the current map is kept.
 func (r *Routes) Broken(ctx context.Context) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if time.Since(r.asked) < askAgain {
 		return
 	}
-	_ = r.ask(ctx) // the commands to come fail if it is as bad as that, and are counted
+	_ = r.ask(ctx) // if the cluster is down, later commands fail and are counted
 }
 
-// ask asks the first server that answers.
+// fetchSlots fetches the slot map from the first seed that responds.
 func (r *Routes) ask(ctx context.Context) error {
 	var errs []error
 	for _, address := range r.options.Addresses {
@@ -137,8 +135,8 @@ func (r *Routes) askServer(ctx context.Context, address string) error {
 	return nil
 }
 
-// take takes a range of slots: first, last, and the server as host, port and more. An
-// empty host is that of the server that was asked.
+// applyRange applies one CLUSTER SLOTS entry: first slot, last slot, and the server's host and port. An empty host
+// means the server that was queried.
 func (r *Routes) take(slots *respclient.Reply, asked string) error {
 	if len(slots.Elements) < 3 || len(slots.Elements[2].Elements) < 2 {
 		return fmt.Errorf("%w: CLUSTER SLOTS", respclient.ErrProtocol)

@@ -1,5 +1,4 @@
-// Package shell reads commands, one a line, from a person or from a pipe. It knows
-// nothing of the commands themselves.
+// Package shell reads commands line by line from a terminal or a pipe. The caller implements the commands.
 package shell
 
 import (
@@ -15,34 +14,31 @@ import (
 	"github.com/peterh/liner"
 )
 
-// Shell is where commands come from and go to.
+// Shell is a read-eval loop.
 type Shell struct {
-	// Run executes the words of one command. Its errors are told to Err, and the
-	// shell goes on.
+	// Run executes one command. Its errors are written to Err, and the shell continues.
 	Run func(ctx context.Context, words []string) error
-	// Complete returns how a line can go on: whole lines. It is asked when a person
-	// presses Tab; nil means never.
+	// Complete, if not nil, returns the full-line completions of line when the user presses Tab.
 	Complete func(line string) []string
-	// Prompt stands before what a person types.
+	// Prompt is printed before each interactive line.
 	Prompt string
-	// History is the file that keeps what was typed; empty means none.
+	// History is the path of the history file; empty means none.
 	History string
-	// Secret tells which commands are never kept in the history; nil means none.
+	// Secret, if not nil, reports whether a command must be kept out of the history.
 	Secret func(words []string) bool
 	Err    io.Writer
 }
 
-// What Run can return besides errors to be told.
+// Sentinel errors that Run can return. The shell does not print them.
 var (
 	ErrExit   = errors.New("exit")   // ends the shell
-	ErrFailed = errors.New("failed") // the command failed, and has said why itself
+	ErrFailed = errors.New("failed") // the command failed and has already printed why
 )
 
-// maxLine bounds one command: a value may be large, but not endless.
+// maxLine limits the length of a line, which may contain a large value.
 const maxLine = 64 << 20
 
-// Pipe runs the commands of in until it ends, and returns how many failed. Every
-// line is tried, whatever became of those before it.
+// Pipe runs the commands read from in and returns the number that failed. It continues after a failure.
 func (s *Shell) Pipe(ctx context.Context, in io.Reader) (failed int, err error) {
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, maxLine)
@@ -67,8 +63,8 @@ func (s *Shell) Pipe(ctx context.Context, in io.Reader) (failed int, err error) 
 	return failed, lines.Err()
 }
 
-// Interact talks to the person at the terminal until exit or Ctrl-D. interruptible
-// makes the context of each command: one that Ctrl-C ends.
+// Interact reads commands from the terminal until exit or Ctrl-D. interruptible derives a context for each command that
+// Ctrl-C cancels.
 func (s *Shell) Interact(ctx context.Context, interruptible func(context.Context) (context.Context, context.CancelFunc)) error {
 	terminal := liner.NewLiner()
 	defer terminal.Close()
@@ -108,25 +104,25 @@ func (s *Shell) Interact(ctx context.Context, interruptible func(context.Context
 	}
 }
 
-// recall reads the history; without one the shell works as well.
+// loadHistory reads the history file, ignoring errors.
 func (s *Shell) recall(terminal *liner.State) {
 	if s.History == "" {
 		return
 	}
 	if f, err := os.Open(s.History); err == nil {
 		defer f.Close()
-		_, _ = terminal.ReadHistory(f) // as far as it goes
+		_, _ = terminal.ReadHistory(f) // best effort
 	}
 }
 
-// remember writes the history after every command, so that a terminal that is
-// closed loses none. Only its owner may read it: values can be secrets.
+// saveHistory writes the history file. It runs for every command, so that closing the terminal loses nothing. Only the
+// owner can read the file, because values may be secrets.
 func (s *Shell) remember(terminal *liner.State) {
 	if s.History == "" || os.MkdirAll(filepath.Dir(s.History), 0o700) != nil {
 		return
 	}
 	var b strings.Builder
 	if _, err := terminal.WriteHistory(&b); err == nil {
-		_ = os.WriteFile(s.History, []byte(b.String()), 0o600) // a lost history is no reason to stop
+		_ = os.WriteFile(s.History, []byte(b.String()), 0o600) // best effort
 	}
 }

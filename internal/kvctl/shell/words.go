@@ -6,14 +6,12 @@ import (
 	"strings"
 )
 
-// errQuote means that a quotation was begun and not ended.
+// errQuote is returned for an unterminated quote.
 var errQuote = errors.New("unterminated quote")
 
-// Split cuts a line into words as a person means them: at blanks, but not within
-// quotes. In double quotes a backslash begins an escape of Go (\n, \x00, \"), so
-// that any bytes can be written; in single quotes everything stands for itself;
-// elsewhere a backslash takes the next character as it is. A word that begins with
-// # begins a comment.
+// Split splits a line into words at unquoted white space. Double quotes support Go escapes (\n, \x00, \"), so any bytes
+// can be written. Single quotes are literal. Outside quotes, a backslash escapes the next character. A word that starts
+// with # begins a comment.
 func Split(line string) ([]string, error) {
 	var words []string
 	for {

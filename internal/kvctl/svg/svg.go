@@ -1,5 +1,4 @@
-// Package svg draws lines, texts and bars into pictures that browsers show. All
-// measures are in the picture's own units, from its upper left corner.
+// Package svg draws lines, text and bars as SVG. Coordinates are in user units, with the origin at the top left.
 package svg
 
 import (
@@ -8,17 +7,17 @@ import (
 	"strings"
 )
 
-// The colours of charts.
+// Chart colors.
 const (
 	Ink   = "#1b2733" // titles
-	Faint = "#5b6875" // what explains
+	Faint = "#5b6875" // labels and captions
 	Grid  = "#e4e8ec"
 )
 
-// Drawing is a picture under way. The zero value is of no use: see New.
+// Drawing is an SVG document under construction. Use New to create one.
 type Drawing struct{ text strings.Builder }
 
-// New returns a white picture of that size.
+// New returns a white drawing of the given size.
 func New(width, height int) *Drawing {
 	d := new(Drawing)
 	d.printf(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%d" height="%d" font-family="Helvetica,Arial,sans-serif">`+"\n", width, height, width, height)
@@ -26,12 +25,12 @@ func New(width, height int) *Drawing {
 	return d
 }
 
-// String returns the finished picture.
+// String returns the complete SVG document.
 func (d *Drawing) String() string { return d.text.String() + "</svg>\n" }
 
 func (d *Drawing) printf(format string, args ...any) { fmt.Fprintf(&d.text, format, args...) }
 
-// Text writes a line. Anchor is start, middle or end; y is the text's base line.
+// Text draws a line of text with its baseline at y. anchor is start, middle or end.
 func (d *Drawing) Text(x, y float64, size int, anchor, color, text string) {
 	d.printf(`<text x="%.1f" y="%.1f" font-size="%d" text-anchor="%s" fill="%s">%s</text>`+"\n", x, y, size, anchor, color, escape(text))
 }
@@ -41,12 +40,12 @@ func (d *Drawing) Line(x1, y1, x2, y2 float64, color string) {
 	d.printf(`<line x1="%.1f" y1="%.1f" x2="%.1f" y2="%.1f" stroke="%s"/>`+"\n", x1, y1, x2, y2, color)
 }
 
-// Rect fills a rectangle. What it stands for is shown to who points at it.
+// Rect draws a filled rectangle with a tooltip.
 func (d *Drawing) Rect(x, y, width, height float64, color string, opacity float64, standsFor string) {
 	d.printf(`<rect x="%.1f" y="%.1f" width="%.1f" height="%.1f" fill="%s" opacity="%.2f"><title>%s</title></rect>`+"\n", x, y, width, height, color, opacity, escape(standsFor))
 }
 
-// Point is a place in a picture.
+// Point is a position in a drawing.
 type Point struct{ X, Y float64 }
 
 // Curve joins points by straight lines.
@@ -63,6 +62,6 @@ func (d *Drawing) Curve(points []Point, color string) {
 
 func escape(text string) string {
 	var b strings.Builder
-	_ = xml.EscapeText(&b, []byte(text)) // a Builder takes all
+	_ = xml.EscapeText(&b, []byte(text)) // writing to a Builder cannot fail
 	return b.String()
 }

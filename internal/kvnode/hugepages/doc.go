@@ -1,9 +1,9 @@
-// Package hugepages has Linux keep the heap of a large process in pages of 2 MiB instead of 4 KiB.
+// Package hugepages asks Linux to back the heap of a large process with 2 MiB pages instead of 4 KiB pages.
 //
-// To find a random byte among gigabytes the processor needs two things that are in none of its caches: the byte, and
-// the table that says where the page is. With large pages the tables are few enough to stay in a cache, so such a
-// read takes about half as long. Go does not ask for them, because whoever uses little of each would hold much more
-// memory: so only what is full already is put together, and nothing that the process has grows by more than a 16th.
+// A random read in a heap of gigabytes misses the CPU caches twice: for the data and for its page table entry. With
+// huge pages the page tables are small enough to stay cached, so such a read takes about half as long. Go does not
+// request huge pages, because sparsely used ones would waste memory. This package therefore collapses only ranges that
+// are almost fully resident, so that resident memory grows by at most a sixteenth.
 //
-// It does nothing where Linux was told never to use such pages.
+// It does nothing if transparent huge pages are set to "never".
 package hugepages

@@ -14,13 +14,13 @@ import (
 
 const (
 	hugeBytes = 2 << 20
-	// mostAbsent is how many of the small pages may be missing where a huge one is made.
+	// maxAbsentPages is how many small pages of a range may be non-resident for it to be collapsed.
 	mostAbsent = 32
-	// leastHeap is what the processor finds quickly in small pages.
+	// minHeap is the heap size below which small pages are fast enough.
 	leastHeap = 16 << 20
 	look      = 5 * time.Second
-	// One is made at a time: it can take milliseconds, and who needs new memory meanwhile waits. Then others go on, for so
-	// many times as long. One that is there already takes less than noTime.
+	// Pages are collapsed one at a time, because each can take milliseconds and blocks allocation meanwhile. After
+	// each, the pass sleeps backoffFactor times as long. A page that is already huge takes less than noopThreshold.
 	breath = 8
 	noTime = 50 * time.Microsecond
 
@@ -29,8 +29,8 @@ const (
 	allocatedBytes = "/gc/heap/allocs:bytes"
 )
 
-// Keep looks after the heap until ctx ends. While notNow says so it does nothing: pages that are about to be
-// given back are not worth it.
+// Keep collapses the heap into huge pages until ctx ends. It does nothing while suspended returns true, since pages
+// that are about to be released are not worth collapsing.
 func Keep(ctx context.Context, notNow func() bool) {
 	if !isPossible() {
 		return
@@ -50,15 +50,14 @@ func Keep(ctx context.Context, notNow func() bool) {
 	}
 }
 
-// changes tells when a part of the heap may be in small pages again.
+// passScheduler detects when part of the heap may be in small pages again.
 type changes struct {
-	passed uint64 // bytes that had been allocated at the last pass
+	passed uint64 // cumulative bytes
 	again  bool
 }
 
-// due tells whether it is time for a pass: when a part of the heap is new, and once more after it, because Go gives
-// back what a load has left when that is over. It takes the bytes of the heap and those that the process has allocated
-// in its life.
+// due reports whether to run a pass. One is due when part of the heap is new, and once more afterwards, because Go
+// releases memory after a load ends. The arguments are the heap size and the cumulative bytes allocated.
 func (c *changes) due(heap, allocated uint64) bool {
 	if heap < leastHeap {
 		return false
@@ -71,7 +70,7 @@ func (c *changes) due(heap, allocated uint64) bool {
 	return due
 }
 
-// isPossible tells whether Linux makes huge pages of that size when it is asked to, which it does since 6.1.
+// isSupported reports whether the kernel creates 2 MiB pages on request, which requires Linux 6.1.
 func isPossible() bool {
 	if _, _, err := unix.Syscall(unix.SYS_MADVISE, 0, 0, unix.MADV_COLLAPSE); err != 0 {
 		return false
@@ -81,7 +80,7 @@ func isPossible() bool {
 	return err1 == nil && err2 == nil && !strings.Contains(string(enabled), "[never]") && strings.TrimSpace(string(size)) == "2097152"
 }
 
-// pass makes huge pages of what is full, until it has to stop.
+// collapseHeap collapses the resident ranges of the heap into huge pages, until stop returns true.
 func pass(stop func() bool) {
 	self, err := procfs.Self()
 	if err != nil {
@@ -95,25 +94,25 @@ func pass(stop func() bool) {
 	}
 }
 
-// join is pass between two addresses.
+// collapseRange is collapseHeap for the addresses in [from, to).
 func join(stop func() bool, from, to uintptr) {
 	for ; from < to && !stop(); from += hugeBytes {
 		if !isFull(from) {
 			continue
 		}
 		began := time.Now()
-		_, _, _ = unix.Syscall(unix.SYS_MADVISE, from, hugeBytes, unix.MADV_COLLAPSE) // what fails stays as it was
+		_, _, _ = unix.Syscall(unix.SYS_MADVISE, from, hugeBytes, unix.MADV_COLLAPSE) // on failure the range is unchanged
 		if took := time.Since(began); took >= noTime {
 			time.Sleep(breath * took)
 		}
 	}
 }
 
-// isFull tells whether nearly all small pages are there that a huge one would have.
+// isFull reports whether nearly all small pages of the 2 MiB range at address are resident.
 func isFull(address uintptr) bool {
 	var present [hugeBytes / 4096]byte
 	if _, _, err := unix.Syscall(unix.SYS_MINCORE, address, hugeBytes, uintptr(unsafe.Pointer(&present))); err != 0 {
-		return false // the memory is gone
+		return false // the range was unmapped
 	}
 	absent := 0
 	for _, p := range present {

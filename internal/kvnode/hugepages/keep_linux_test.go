@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// inHugePages returns how many KiB of the process's memory are in huge pages, and how many it has.
+// inHugePages returns the process's memory in huge pages and its total resident memory, in KiB.
 func inHugePages(t *testing.T) (huge, all int) {
 	t.Helper()
 	b, err := os.ReadFile("/proc/self/smaps_rollup")
@@ -28,7 +28,7 @@ func inHugePages(t *testing.T) (huge, all int) {
 	return huge, all
 }
 
-// TestOnlyWhatIsFullComesIntoHugePages has a piece of memory that is used, and one of which every second page is.
+// TestOnlyResidentRangesAreCollapsed maps one fully resident region, and one in which every second page is resident.
 func TestOnlyWhatIsFullComesIntoHugePages(t *testing.T) {
 	if !isPossible() {
 		t.Skip("Linux makes no huge pages here")
@@ -44,7 +44,7 @@ func TestOnlyWhatIsFullComesIntoHugePages(t *testing.T) {
 	}
 	hugeBefore, before := inHugePages(t)
 	pass(func() bool { return true })
-	if enabled, _ := os.ReadFile(settings + "enabled"); !bytes.Contains(enabled, []byte("[always]")) { // else Linux makes some by itself
+	if enabled, _ := os.ReadFile(settings + "enabled"); !bytes.Contains(enabled, []byte("[always]")) { // otherwise the kernel creates some itself
 		huge, _ := inHugePages(t)
 		require.Equal(t, hugeBefore, huge, "it is told to stop")
 	}
@@ -62,7 +62,7 @@ func TestAPassFollowsWhatIsNewAndTheEndOfALoad(t *testing.T) {
 		due       bool
 	}{
 		{heap, true}, {2 * heap, true}, // under load
-		{2*heap + 100, true}, {2*heap + 200, false}, // it is over
+		{2*heap + 100, true}, {2*heap + 200, false}, // the load has ended
 		{2*heap + heap/32, false}, {2*heap + heap/8, true}, {2*heap + heap/8, true}, {2*heap + heap/8, false},
 	} {
 		require.Equal(t, step.due, c.due(heap, step.allocated), "look %d", i)

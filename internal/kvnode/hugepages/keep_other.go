@@ -4,5 +4,5 @@ package hugepages
 
 import "context"
 
-// Keep does nothing here.
+// Keep does nothing on this platform.
 func Keep(context.Context, func() bool) {}

@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-// access: who can get in that should not.
+// checkAccess reports outdated user lists, disabled authentication and missing client TLS.
 func (e *exam) access() {
 	newest, answer := uint64(0), false
 	for i := range e.o.Nodes {
@@ -37,7 +37,7 @@ func (e *exam) access() {
 	}
 }
 
-// reachable tells whether other machines reach a node.
+// isRemotelyReachable reports whether any node serves clients on a non-loopback address.
 func (e *exam) reachable() bool {
 	return slices.ContainsFunc(e.o.Nodes, func(n target.Node) bool {
 		host, _, err := net.SplitHostPort(n.Addresses[target.RESP])
@@ -46,10 +46,10 @@ func (e *exam) reachable() bool {
 	})
 }
 
-// lastDays is how long before its end a certificate should have been renewed.
+// certRenewalWindow is how long before its expiry a certificate should have been renewed.
 const lastDays = 30 * 24 * time.Hour
 
-// certificates: those that end soon, and with them the connections between nodes.
+// checkCertificates reports peer certificates that expire soon.
 func (e *exam) certificates() {
 	for i := range e.o.Nodes {
 		n := &e.o.Nodes[i]

@@ -7,20 +7,20 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-// From these ages on the alerts RingkvBackupTooOld and RingkvBackupNotVerified fire.
+// These thresholds match the alerts RingkvBackupTooOld and RingkvBackupNotVerified.
 const (
 	oldBackup  = 26 * time.Hour
 	longUnread = 9 * 24 * time.Hour
 )
 
-// backups: whether the cluster would come back after an accident.
+// checkBackups reports anything that would prevent restoring the cluster from a backup.
 func (e *exam) backups() {
 	s := e.o.Backups
 	switch {
 	case s == nil:
 		return
 	case s.Settings.Place.URL == "":
-		if e.reachable() { // it is more than a trial on this machine
+		if e.reachable() { // not just a local trial cluster
 			e.note("https://github.com/ringkv/ringkv/blob/main/docs/operate/backup.md#enable-backups",
 				"backups are not configured: replication does not protect against a mistaken command or a deleted namespace")
 		}
@@ -37,13 +37,13 @@ func (e *exam) backups() {
 	for _, b := range s.Backups {
 		if b.Damage != "" {
 			e.problem(e.about("BackupDamaged"), "backup %s is damaged: %s; %s", b.Name, b.Damage, until)
-			break // the newest says enough
+			break // report only the newest
 		}
 	}
 }
 
-// ages: whether there is a new backup, and whether one was read back. Only who looks after the cluster knows what is old
-// there: the keeper itself reports a schedule that was missed.
+// checkBackupAge reports when the last backup or verification is old. These are notes rather than problems, because the
+// acceptable age depends on the deployment. The backup manager itself reports a missed schedule.
 func (e *exam) ages() {
 	s := e.o.Backups
 	newest := target.Newest(s)

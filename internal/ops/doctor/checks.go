@@ -13,14 +13,14 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// operator: whether anybody carries out what is wished.
+// checkOperator reports an operator that is not reconciling the cluster.
 func (e *exam) operator() {
 	if e.o.Stale != "" {
 		e.problem(e.o.Remedy, "%s: changes are not applied, lost replicas are not rebuilt and nodes are not restarted until this is fixed", e.o.Stale)
 	}
 }
 
-// coordinator: what it says itself, and whether it can be believed.
+// checkCoordinator reports the coordinator's own faults, and whether its status is current.
 func (e *exam) coordinator() {
 	e.operator()
 	if e.o.RecordErr != nil {
@@ -41,11 +41,10 @@ func (e *exam) coordinator() {
 	}
 }
 
-// passing are reasons that end by themselves, unless there are others.
+// transientReasons resolve on their own unless another fault is present.
 var passing = []string{"Starting", "Restoring", "NotObserved", "Deleting"}
 
-// findsItself tells whether what the coordinator says is what the checks below see with
-// their own eyes, and tell with more words.
+// isCoveredByOtherCheck reports whether another check detects the given fault directly and describes it in more detail.
 func (e *exam) findsItself(what string) bool {
 	node := func(is func(*target.Node) bool) bool {
 		return slices.ContainsFunc(e.o.Nodes, func(n target.Node) bool { return is(&n) })
@@ -61,13 +60,13 @@ func (e *exam) findsItself(what string) bool {
 	return false
 }
 
-// nodes: who does not answer, and who cannot serve.
+// checkNodes reports nodes that are down, not ready, or report problems themselves.
 func (e *exam) nodes() {
 	for i := range e.o.Nodes {
 		n := &e.o.Nodes[i]
 		switch {
 		case n.Life == "" && e.o.Object != "" && e.o.Stale != "":
-			continue // nobody is there to make its pod
+			continue // no operator to create its pod
 		case !n.Up():
 			e.problem(e.bringBack(n), "node %s is down: %v", n.Name, n.Err)
 		case n.NotReady != "":
@@ -77,14 +76,14 @@ func (e *exam) nodes() {
 			continue
 		}
 		for _, p := range n.Status.Problems {
-			if !strings.HasPrefix(p, cluster.DiskIsFull) { // which room tells
+			if !strings.HasPrefix(p, cluster.DiskIsFull) { // reported by checkCapacity
 				e.problem("", "node %s: %s", n.Name, p)
 			}
 		}
 	}
 }
 
-// bringBack says what to do about a node that is down.
+// downNodeAdvice returns the advice for a node that is down.
 func (e *exam) bringBack(n *target.Node) string {
 	switch {
 	case e.o.Object == "":
@@ -104,9 +103,9 @@ func (e *exam) bringBack(n *target.Node) string {
 	return fmt.Sprintf("KUBECTL describe pod %s; if its volume is lost: PROGRAM replacevolume %[1]s", n.Name)
 }
 
-// machines: a drain cannot end where several volumes of the cluster are tied to the
-// machine. The first pod to go finds no other place, and while it is away the
-// disruption budget lets no second one go.
+// checkBlockedDrains reports cordoned machines that hold several of the cluster's local volumes. Draining such a
+// machine never finishes: the first evicted pod cannot be scheduled elsewhere, and while it is down the disruption
+// budget blocks the next eviction.
 func (e *exam) machines() {
 	on := map[string][]string{}
 	waits := map[string]bool{}
@@ -123,10 +122,10 @@ func (e *exam) machines() {
 	}
 }
 
-// leaders: partitions that nobody leads cannot be read or written.
+// checkLeaders reports partitions without a leader, which can be neither read nor written.
 func (e *exam) leaders() {
 	if e.o.ClusterID() == "" {
-		return // a new cluster has none yet
+		return // a new cluster has no leaders yet
 	}
 	var lost, undecided []string
 	down := map[string]bool{}
@@ -156,7 +155,7 @@ func (e *exam) leaders() {
 	}
 }
 
-// copies: partitions with fewer than there should be.
+// checkReplication reports under-replicated partitions.
 func (e *exam) copies() {
 	wanted := min(e.o.ReplicationFactor(), len(e.o.Nodes))
 	var few, last []string
@@ -181,7 +180,7 @@ func (e *exam) copies() {
 	}
 }
 
-// damage: copies that their nodes refuse.
+// checkCorruption reports quarantined replicas.
 func (e *exam) damage() {
 	for _, p := range e.partitions {
 		for _, c := range p.Copies {
@@ -193,10 +192,10 @@ func (e *exam) damage() {
 	}
 }
 
-// Below these parts of a node's disk and memory that are free it is time to act.
+// Thresholds for the free fraction of a node's disk and memory.
 const (
 	lowDisk   = 0.10
-	lessDisk  = 0.15 // from here on it is time to plan; the alert RingkvVolumeFilling has it, too
+	lessDisk  = 0.15 // early warning; matches the alert RingkvVolumeFilling
 	lowMemory = 0.15
 )
 
@@ -229,7 +228,7 @@ func (e *exam) room() {
 	}
 }
 
-// maps: nodes that have not heard of the newest map.
+// checkClusterMaps reports nodes whose cluster map differs from the record's, and members whose volume is lost.
 func (e *exam) maps() {
 	if e.o.Record == nil || e.o.Record.Map == nil {
 		return
@@ -255,7 +254,7 @@ func (e *exam) maps() {
 	}
 }
 
-// manyRestarts is more than an upgrade and an accident.
+// restartThreshold is the restart count that one upgrade and one crash no longer explain.
 const manyRestarts = 3
 
 func (e *exam) restarts() {
@@ -266,7 +265,7 @@ func (e *exam) restarts() {
 	}
 }
 
-// farBehind is a lag, in log entries, that a healthy follower does not have.
+// maxHealthyLag is the largest lag, in log entries, expected of a healthy follower.
 const farBehind = 10_000
 
 func (e *exam) lag() {
@@ -283,7 +282,7 @@ func (e *exam) lag() {
 	}
 }
 
-// zones: partitions that the loss of one zone would take.
+// checkZones reports partitions whose replicas are all in one zone.
 func (e *exam) zones() {
 	zoneOf := map[string]string{}
 	zones := map[string]bool{}
@@ -312,7 +311,7 @@ func (e *exam) zones() {
 	}
 }
 
-// durability: what the wish itself risks.
+// checkReplicationFactor reports replication factors too low to tolerate a node failure.
 func (e *exam) durability() {
 	switch e.o.ReplicationFactor() {
 	case 1:
@@ -322,7 +321,7 @@ func (e *exam) durability() {
 	}
 }
 
-// moreCopies says how to get three copies of every key, each on a node of its own.
+// replicationAdvice explains how to reach three replicas, each on a different node.
 func (e *exam) moreCopies() string {
 	if missing := 3 - len(e.o.Nodes); missing > 0 {
 		return fmt.Sprintf("add %s first, each with PROGRAM addnode; then PROGRAM setreplica 3", units.Plural(missing, "node"))

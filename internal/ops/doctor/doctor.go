@@ -1,5 +1,5 @@
-// Package doctor says what is wrong with a cluster and what to do about it. It is
-// pure: it looks at one observation.
+// Package doctor diagnoses problems in a cluster and suggests fixes. It does no I/O: all findings are derived from a
+// single observation.
 package doctor
 
 import (
@@ -10,15 +10,15 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// Finding is one thing that somebody should know.
+// Finding is one result of a diagnosis.
 type Finding struct {
-	// Problem: something is wrong now. Else it is a weakness, or on its way.
+	// Problem is true if something is wrong now, and false for a risk or an operation in progress.
 	Problem bool   `json:"problem"`
 	What    string `json:"what"`
-	Advice  string `json:"advice,omitempty"` // what to do; empty if waiting is all
+	Advice  string `json:"advice,omitempty"` // empty if no action is needed
 }
 
-// exam collects findings about one observation.
+// checker collects the findings for one observation.
 type exam struct {
 	o          *target.Observation
 	program    string
@@ -26,8 +26,8 @@ type exam struct {
 	findings   []Finding
 }
 
-// Examine returns what it finds, problems first. program is what stands in front of the
-// next command about the cluster, such as "kubectl kv -n shop ": advice is spelled so.
+// Examine returns the findings for o, problems first. program is the prefix for commands suggested in the advice, such
+// as "kubectl kv -n shop ".
 func Examine(o *target.Observation, program string) []Finding {
 	e := &exam{o: o, program: program, partitions: o.Partitions()}
 	if o.Stopped && !slices.ContainsFunc(o.Nodes, func(n target.Node) bool { return n.Up() }) {
@@ -55,7 +55,7 @@ func Examine(o *target.Observation, program string) []Finding {
 	return e.findings
 }
 
-// Healthy tells whether none of the findings is a problem.
+// Healthy reports whether none of the findings is a problem.
 func Healthy(findings []Finding) bool {
 	return !slices.ContainsFunc(findings, func(f Finding) bool { return f.Problem })
 }
@@ -68,10 +68,10 @@ func (e *exam) note(advice, format string, args ...any) {
 	e.findings = append(e.findings, Finding{What: fmt.Sprintf(format, args...), Advice: e.spell(advice)})
 }
 
-// settling tells whether moves are under way, which explain missing copies.
+// isRebalancing reports whether replica moves are in progress, which can explain missing replicas.
 func (e *exam) settling() bool {
 	return e.o.Progress.MovesDone < e.o.Progress.MovesTotal
 }
 
-// list names things: "a, b and 3 more".
+// joinNames joins names with commas and abbreviates long lists: "a, b and 3 more".
 func list(names []string) string { return units.List(names, ", ") }

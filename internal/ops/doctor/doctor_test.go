@@ -19,7 +19,7 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 	for name, test := range map[string]struct {
 		harm    func(o *target.Observation)
 		healthy bool
-		want    []string // in this order
+		want    []string // in order
 	}{
 		"a node is down": {
 			harm: func(o *target.Observation) { targettest.Down(o, "n2"); targettest.Lead(o) },

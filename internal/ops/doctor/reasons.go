@@ -8,16 +8,16 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-// electing says what to do about partitions without a leader whose nodes all run.
+// electionAdvice is the advice for leaderless partitions whose nodes are all up.
 const electing = "a leader election takes about a second and a half, so check again; if the problem persists, check the network between the nodes"
 
-// advice says what to do about a reason: those of a KVCluster's conditions, and those
-// for which the coordinator does not go on. In it PROGRAM stands for kvctl as it was
-// called (nothing in its shell), KUBECTL for kubectl with the namespace, and OBJECT for the KVCluster.
+// advice maps the reasons of KVCluster conditions and of a blocked coordinator to a suggested fix. In the text, PROGRAM
+// stands for the kvctl invocation (empty in its shell), KUBECTL for kubectl with the namespace, and OBJECT for the
+// KVCluster.
 //
-// What passes by itself, and what is no trouble, has the empty advice.
+// The advice is empty for reasons that are harmless or resolve on their own.
 var advice = map[string]string{
-	// The cluster cannot do its work.
+	// The cluster is unavailable or degraded.
 	"PartitionsUnavailable": "bring back the nodes that are down: KUBECTL get pods",
 	"Unavailable":           "bring back the nodes that are down",
 	"NodesUnreachable":      "allow the operator to reach port 7000 of the pods: KUBECTL get networkpolicies",
@@ -30,7 +30,7 @@ var advice = map[string]string{
 	"DataLost":              "recover a volume or restore a backup; if you do not need the data, delete the KVCluster and its volumes and recreate it",
 	"ReplicaRefused":        "bring back the nodes that are down: the damaged replica is rebuilt from theirs",
 
-	// The wish cannot be granted.
+	// The desired state cannot be reached.
 	"TooFewNodes":         "add nodes: PROGRAM addnode; or lower the replication factor: PROGRAM setreplica 1",
 	"NotEnoughRoom":       "run more nodes: PROGRAM addnode; or give the nodes larger volumes or more memory",
 	"InvalidSpec":         "fix the field named in the message: KUBECTL edit OBJECT",
@@ -45,13 +45,13 @@ var advice = map[string]string{
 	"ApplyFailed":         "fix the fields that the API server rejects, usually resources or placement: KUBECTL edit OBJECT",
 	"NotOurs":             "rename or delete the object named in the message",
 
-	// What the coordinator knows is in doubt.
+	// The coordinator's view of the cluster is unreliable.
 	"RecordUnreadable": "restore the latest copy of the ConfigMap NAME-map: KUBECTL apply -f COPY",
 	"StaleRecord":      "restore the latest copy of the cluster record: no changes are made while it is stale",
 	"ForeignData":      "give that node an empty volume, or restore the cluster record that matches its data",
 	"NodeUnknown":      "bring back the node named in the message",
 
-	// Backups. The cluster serves all the same.
+	// Backup problems. The cluster keeps serving clients.
 	"BucketNotFound":       "create the bucket, or correct its URL: KUBECTL edit OBJECT",
 	"BucketUnreachable":    "make the object store reachable from the nodes; they retry automatically",
 	"BucketFull":           "free up space in the backup location, or keep fewer backups: KUBECTL edit OBJECT",
@@ -73,7 +73,7 @@ var advice = map[string]string{
 	"CopiesDiffer":         "delete the new cluster and restore again: the backup is unchanged",
 	"DataFound":            "use a different name for the KVCluster, or delete the volumes named in the message",
 
-	// On its way, or as wished.
+	// Transitional or requested states.
 	"WaitingForNodes": "",
 	"Waiting":         "",
 	"Paused":          "resume rebalancing: KUBECTL patch OBJECT --type merge -p '{\"spec\":{\"rebalance\":{\"paused\":false}}}'",
@@ -84,11 +84,11 @@ var advice = map[string]string{
 	"Stopped":         "PROGRAM start",
 }
 
-// A condition names the worst fault first, and then the others: "DataLost: ... Besides:
-// NodesDown: ...; StorageRefused: ...".
+// nextFault matches the start of each further fault in a condition message, which lists the most severe fault first:
+// "DataLost: ... Besides: NodesDown: ...; StorageRefused: ...".
 var nextFault = regexp.MustCompile(`(?:\. Besides: |; )([A-Z][A-Za-z]+): `)
 
-// faults takes such a message apart.
+// splitFaults splits a condition message into its faults.
 func faults(message string) (out []string) {
 	from := 0
 	for _, at := range nextFault.FindAllStringSubmatchIndex(message, -1) {
@@ -99,19 +99,19 @@ func faults(message string) (out []string) {
 	return append(out, message[from:])
 }
 
-// about returns the advice for what begins with a reason: "StorageRefused: ...".
+// adviceFor returns the advice for a message that starts with a reason, such as "StorageRefused: ...".
 func (e *exam) about(what string) string {
 	reason, _, _ := strings.Cut(what, ": ")
 	if strings.HasSuffix(reason, "Unavailable") && !slices.ContainsFunc(e.o.Nodes, func(n target.Node) bool { return !n.Up() }) {
-		return electing // there is nobody to bring back
+		return electing // all nodes are up
 	}
 	return e.spell(advice[reason])
 }
 
-// spell writes commands as they are to be typed here.
+// expandCommands replaces the placeholders in text with the commands for this cluster.
 func (e *exam) spell(text string) string {
 	if e.o.Object == "" {
-		text, _, _ = strings.Cut(text, ": KUBECTL") // there is no Kubernetes
+		text, _, _ = strings.Cut(text, ": KUBECTL") // not running in Kubernetes
 	}
 	return strings.NewReplacer("PROGRAM ", e.program, "KUBECTL", "kubectl -n "+e.o.Namespace, "OBJECT", e.o.Object).Replace(text)
 }

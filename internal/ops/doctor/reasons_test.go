@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// fine are the reasons of conditions that are as they should be, or on their way there.
+// benignReasons are the reasons of healthy or progressing conditions. They need no advice.
 var fine = []string{
 	"AllPartitionsAvailable", "AsExpected", "Balanced", "Complete", "Moving", "PodsStarting", "ReplacingVolume",
 	"ResizingVolumes", "Restarting", "Restorable", "Running", "ScalingIn", "ScalingOut", "Splitting", "Stopping",

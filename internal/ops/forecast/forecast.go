@@ -1,6 +1,5 @@
-// Package forecast says what a change of size or of copies would bring to a
-// cluster, before anybody asks for it: it gives the coordinator's own plan an
-// observation and a wish.
+// Package forecast previews the effect of changing a cluster's size or replication factor. It runs the coordinator's
+// own planner on an observation and the proposed change, without applying anything.
 package forecast
 
 import (
@@ -15,58 +14,57 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-// Wish is what is asked for. The zero value asks for what is wanted already.
+// Change is a proposed change to the desired state. The zero value changes nothing.
 type Wish struct {
-	Nodes             int      // how many there should be; 0 leaves it
-	Add, Remove       []string // nodes by name; without Nodes
-	ReplicationFactor int      // 0 leaves it
+	Nodes             int      // desired node count; 0 means unchanged
+	Add, Remove       []string // node names; exclusive with Nodes
+	ReplicationFactor int      // 0 means unchanged
 }
 
-// Forecast is what a wish would bring.
+// Forecast is the predicted effect of a Change.
 type Forecast struct {
 	NodesBefore  int            `json:"nodesBefore"`
 	NodesAfter   int            `json:"nodesAfter"`
-	CopiesBefore int            `json:"copiesBefore"` // of every key
+	CopiesBefore int            `json:"copiesBefore"` // replication factor
 	CopiesAfter  int            `json:"copiesAfter"`
-	Moves        int            `json:"moves"` // copies of partitions to be made
-	Bytes        uint64         `json:"bytes"` // of keys and values in them
+	Moves        int            `json:"moves"` // replicas to create
+	Bytes        uint64         `json:"bytes"` // key and value bytes in those replicas
 	ByCause      map[string]int `json:"byCause,omitempty"`
-	// The number of partitions, and why some would be split.
+	// The number of partitions, and the reasons for any splits.
 	PartitionsBefore int      `json:"partitionsBefore"`
 	PartitionsAfter  int      `json:"partitionsAfter"`
 	SplitFor         []string `json:"splitFor,omitempty"`
-	// Dropped are copies that would be too many, and are deleted at the end.
+	// Dropped is the number of surplus replicas that would be deleted at the end.
 	Dropped int `json:"dropped"`
-	// Refused says why it would not be done. Then there is nothing else to tell.
+	// Refused lists the reasons why the change would be rejected. If it is not empty, there is no plan to report.
 	Refused []string `json:"refused,omitempty"`
 	Nodes   []Node   `json:"nodes"`
-	// Moved are the partitions that get a copy elsewhere, if no leader changes on the
-	// way.
+	// Moved lists the replicas that would be created, assuming that no leader changes in the meantime.
 	Moved []Move `json:"moved,omitempty"`
-	// Placed has every partition, for pictures.
+	// Placements has an entry for every partition, for visualization.
 	Placed []Placed `json:"-"`
-	// Example: new nodes have no identity yet, so which partitions they get is an
-	// example; how many is not.
+	// Example is true if the change adds nodes. New nodes have no ID yet, so the number of partitions they get is
+	// predictable, but the specific partitions are only an example.
 	Example bool `json:"example,omitempty"`
 }
 
-// Node is one node before and after.
+// Node describes a node before and after the change.
 type Node struct {
 	Name         string `json:"name"`
 	New          bool   `json:"new,omitempty"`
 	Leaves       bool   `json:"leaves,omitempty"`
-	CopiesBefore int    `json:"copiesBefore"` // of partitions
+	CopiesBefore int    `json:"copiesBefore"` // number of replicas
 	CopiesAfter  int    `json:"copiesAfter"`
 	KeysBefore   uint64 `json:"keysBefore"`
 	KeysAfter    uint64 `json:"keysAfter"`
-	BytesBefore  uint64 `json:"bytesBefore"` // of keys and values
+	BytesBefore  uint64 `json:"bytesBefore"` // key and value bytes
 	BytesAfter   uint64 `json:"bytesAfter"`
-	Incoming     uint64 `json:"incoming"` // bytes that it would receive
-	DiskFree     uint64 `json:"diskFree"` // now; 0 if not known
+	Incoming     uint64 `json:"incoming"` // bytes it would receive
+	DiskFree     uint64 `json:"diskFree"` // current value; 0 if unknown
 	DiskTotal    uint64 `json:"diskTotal"`
 }
 
-// Move is one copy of a partition to be made.
+// Move is a replica to be created.
 type Move struct {
 	Partition int    `json:"partition"`
 	To        string `json:"to"`
@@ -74,16 +72,15 @@ type Move struct {
 	Bytes     uint64 `json:"bytes"`
 }
 
-// Placed is where the copies of a partition are and where they would be, as places in Forecast.Nodes. What stays is at the
-// same place in both.
+// Placement lists the nodes that hold a partition before and after the change, as indexes into Forecast.Nodes. A
+// replica that does not move has the same position in both slices.
 type Placed struct {
 	Partition     int
 	Slots         ring.Range
 	Before, After []int
 }
 
-// Make works out what the wish would bring to the target's cluster as it was
-// observed.
+// Compute predicts the effect of w on the cluster t in the state o.
 func Make(t target.Target, o *target.Observation, w Wish) (*Forecast, error) {
 	seats, err := wishedSeats(t, o, w)
 	if err != nil {
@@ -109,7 +106,7 @@ func Make(t target.Target, o *target.Observation, w Wish) (*Forecast, error) {
 
 var errNoRecord = errors.New("it does not exist")
 
-// spec is the wish in the coordinator's words. What is not wished stays.
+// desiredSpec returns the coordinator spec that results from applying w to the current desired state.
 func spec(o *target.Observation, w Wish) coordinator.Spec {
 	s := coordinator.Spec{
 		ReplicationFactor: o.Wanted.ReplicationFactor, Partitions: o.Wanted.Partitions, VirtualNodes: o.Wanted.VirtualNodes,
@@ -123,15 +120,14 @@ func spec(o *target.Observation, w Wish) coordinator.Spec {
 	return s
 }
 
-// wishedSeat is a node as it is, or as it would answer before it has joined.
+// plannedNode is an existing node, or a new node with the status it would report before joining.
 type wishedSeat struct {
 	seat   coordinator.Seat
 	answer coordinator.Answer
 	isNew  bool
 }
 
-// wishedSeats are the seats of now and those to be added, wanted or not as the wish
-// says.
+// plannedNodes returns the existing nodes and those that w adds, each marked as wanted or not according to w.
 func wishedSeats(t target.Target, o *target.Observation, w Wish) ([]wishedSeat, error) {
 	var seats []wishedSeat
 	leaving := map[string]bool{}
@@ -144,11 +140,11 @@ func wishedSeats(t target.Target, o *target.Observation, w Wish) ([]wishedSeat, 
 		}
 		leaving[name] = true
 	}
-	format := 0 // a new node runs the others' build
+	format := 0 // assume that new nodes run the same version
 	if o.Record != nil && o.Record.Map != nil {
 		format = o.Record.Map.BatchFormat
 	}
-	// Names are given and taken as the target would, one by one.
+	// Add and remove nodes one at a time, so that the target picks the same names as in a real change.
 	after := &target.Observation{Nodes: slices.Clone(o.Nodes)}
 	add := w.Add
 	if w.Nodes > 0 {
@@ -183,7 +179,7 @@ func wishedSeats(t target.Target, o *target.Observation, w Wish) ([]wishedSeat, 
 	return seats, nil
 }
 
-// staying is how many nodes are not on their way out.
+// countRemaining returns the number of nodes that are not leaving.
 func staying(o *target.Observation) (n int) {
 	for i := range o.Nodes {
 		if !o.Nodes[i].Leaving {
@@ -193,7 +189,7 @@ func staying(o *target.Observation) (n int) {
 	return n
 }
 
-// assemble adds up by node what the coordinator would do.
+// assemble aggregates the coordinator's plan by node.
 func assemble(o *target.Observation, seats []wishedSeat, s coordinator.Spec, p *coordinator.Forecast) *Forecast {
 	f := &Forecast{
 		NodesBefore: staying(o), CopiesBefore: o.ReplicationFactor(), CopiesAfter: s.ReplicationFactor,
@@ -206,7 +202,7 @@ func assemble(o *target.Observation, seats []wishedSeat, s coordinator.Spec, p *
 	for _, b := range p.Decision.Blocked {
 		f.Refused = append(f.Refused, fmt.Sprintf("%s: %s", b.Reason, b.Message))
 	}
-	index := map[string]int{} // of nodes by ID
+	index := map[string]int{} // node ID to index in f.Nodes
 	for _, s := range seats {
 		n := Node{Name: s.seat.Name, New: s.isNew, Leaves: !s.seat.Wanted}
 		f.Example = f.Example || s.isNew
@@ -225,7 +221,7 @@ func assemble(o *target.Observation, seats []wishedSeat, s coordinator.Spec, p *
 	return f
 }
 
-// add counts a partition in. index has the places of nodes by ID.
+// add accounts for one partition. index maps node IDs to indexes in f.Nodes.
 func (f *Forecast) add(p *coordinator.Placed, index map[string]int) {
 	f.Placed = append(f.Placed, placed(p, index))
 	if !p.New {
@@ -257,7 +253,7 @@ func (f *Forecast) add(p *coordinator.Placed, index map[string]int) {
 	}
 }
 
-// placed puts the copies that would be new where those are that would go.
+// newPlacement converts p, putting each new replica in the position of one that is removed.
 func placed(p *coordinator.Placed, index map[string]int) Placed {
 	out, before, after := Placed{Partition: int(p.Partition), Slots: p.Slots}, p.Before, p.After
 	var coming []string
@@ -269,7 +265,7 @@ func placed(p *coordinator.Placed, index map[string]int) Placed {
 	for _, id := range before {
 		i, known := index[id]
 		if !known {
-			i = -1 // it is gone
+			i = -1 // the node no longer exists
 		}
 		out.Before = append(out.Before, i)
 		switch {

@@ -8,19 +8,19 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 )
 
-// partitionBytes is what one copy of a partition holds in these tests.
+// partitionBytes is the size of one replica in these tests.
 const partitionBytes = 101 * 64
 
 func make4(t *testing.T, copies int, w Wish) *Forecast {
 	t.Helper()
 	o := targettest.Observe(4, 64, copies)
-	o.Record.Map.BatchFormat = 2 // as of every cluster by now
+	o.Record.Map.BatchFormat = 2 // as in any current cluster
 	f, err := Make(&targettest.Target{Seen: o}, o, w)
 	require.NoError(t, err)
 	return f
 }
 
-// consistent checks what holds for every forecast that is not refused.
+// requireConsistent checks the invariants of a forecast that is not rejected.
 func consistent(t *testing.T, f *Forecast) {
 	t.Helper()
 	require.Empty(t, f.Refused)

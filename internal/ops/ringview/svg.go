@@ -10,20 +10,20 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// The picture, in its own units. Going inwards: virtual nodes, then one band for
-// each copy, the leader's first.
+// Layout in SVG user units. From the outside in, the image shows the virtual nodes and then one band per replica,
+// starting with the leader.
 const (
 	width, minHeight = 1180, 760
 	centre           = 380
 	pointsOuter      = 346
 	pointsInner      = 320
 	bandOuter        = 308
-	bandsDepth       = 138 // of all bands together
+	bandsDepth       = 138 // total for all bands
 	tableLeft        = 780
 	rowHeight        = 46
 )
 
-// SVG draws the view.
+// SVG renders the view as an SVG document.
 func (v *View) SVG() string {
 	height := max(minHeight, 190+rowHeight*len(v.Nodes))
 	d := &drawing{}
@@ -46,7 +46,7 @@ func copiesOf(n int) string {
 	return fmt.Sprintf("%d replicas", n)
 }
 
-// drawing is SVG text that grows.
+// drawing accumulates SVG text.
 type drawing struct{ strings.Builder }
 
 func (d *drawing) printf(format string, args ...any) { fmt.Fprintf(d, format, args...) }
@@ -57,17 +57,17 @@ func (d *drawing) text(x, y, size int, anchor, color, text string) {
 
 func escape(text string) string {
 	var b strings.Builder
-	_ = xml.EscapeText(&b, []byte(text)) // a Builder takes all
+	_ = xml.EscapeText(&b, []byte(text)) // writes to a Builder cannot fail
 	return b.String()
 }
 
-// on returns a point at a part of the ring, clockwise from the top.
+// pointAt returns the point at the given fraction of the ring, measured clockwise from the top.
 func on(part, radius float64) (x, y float64) {
 	angle := 2*math.Pi*part - math.Pi/2
 	return centre + radius*math.Cos(angle), centre + radius*math.Sin(angle)
 }
 
-// drawPoints draws each virtual node as a stroke in the colour of its node.
+// drawPoints draws each virtual node as a tick in its node's color.
 func (v *View) drawPoints(d *drawing) {
 	for i, n := range v.Nodes {
 		var path strings.Builder
@@ -81,7 +81,7 @@ func (v *View) drawPoints(d *drawing) {
 	}
 }
 
-// drawPartitions draws an arc for each copy of each partition.
+// drawPartitions draws an arc for each replica of each partition.
 func (v *View) drawPartitions(d *drawing) {
 	bands := max(v.Copies, 1)
 	for _, p := range v.Partitions {
@@ -96,7 +96,7 @@ func (v *View) drawPartitions(d *drawing) {
 		from, to := float64(p.FirstSlot)/ring.Slots, float64(p.LastSlot+1)/ring.Slots
 		for band, node := range p.Copies {
 			outer := bandOuter - depth*float64(band)
-			fill := "#d4d9de" // a node that is not there any more
+			fill := "#d4d9de" // for nodes that no longer exist
 			if i, known := color[node]; known {
 				lightness := 52
 				if band > 0 || p.Leader == "" {
@@ -117,8 +117,8 @@ func (v *View) drawPartitions(d *drawing) {
 	}
 }
 
-// arc is the outline of a piece of a band. A whole circle has two equal ends, which
-// no arc can have: it stops just before.
+// arc returns the path that outlines a section of a band. An SVG arc needs distinct endpoints, so a full circle stops
+// just short of its start.
 func arc(from, to, outer, inner float64) string {
 	if to-from >= 1 {
 		to = from + 0.9999
@@ -135,7 +135,7 @@ func arc(from, to, outer, inner float64) string {
 		x1, y1, outer, outer, large, x2, y2, x3, y3, inner, inner, large, x4, y4)
 }
 
-// drawTable says what each colour is and what the node holds.
+// drawTable draws the legend, with each node's color and share of the data.
 func (v *View) drawTable(d *drawing) {
 	d.text(tableLeft, 60, 21, "start", "#1b2733", v.Title)
 	d.text(tableLeft, 84, 13, "start", "#5b6875", "outside: virtual nodes; bands: the leader of each partition,")

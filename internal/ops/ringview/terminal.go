@@ -11,9 +11,8 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// Terminal draws the view with characters: the ring as a circle in which each
-// character is the leader of the partition there, and a table of the nodes. With
-// color each node has one, as ANSI sequences.
+// Terminal renders the view as text: a circle in which each letter identifies the leader of the partition at that
+// position, followed by a table of nodes. If color is true, the letters are colored with ANSI escape sequences.
 func (v *View) Terminal(w io.Writer, color bool) error {
 	for _, line := range v.circle(color) {
 		fmt.Fprintln(w, line)
@@ -32,11 +31,10 @@ func (v *View) Terminal(w io.Writer, color bool) error {
 	return t.Flush()
 }
 
-// letter stands for node i. After the last letter they come again.
+// letter returns the symbol for node i. Letters repeat after Z.
 func letter(i int) rune { return rune('A' + i%26) }
 
-// circle returns the lines of the picture. A character is about twice as high as it
-// is wide.
+// circle returns the lines of the ring, assuming that a character is about twice as tall as it is wide.
 func (v *View) circle(color bool) []string {
 	const radius, thick = 10.0, 3.2
 	rows, columns := int(2*radius)+1, int(4*radius)+3

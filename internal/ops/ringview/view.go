@@ -1,5 +1,5 @@
-// Package ringview draws the hash ring of a cluster: the virtual nodes of every
-// node, who holds and leads each partition, and how the keys are spread.
+// Package ringview draws a cluster's hash ring: each node's virtual nodes, each partition's leader and replicas, and
+// the distribution of keys.
 package ringview
 
 import (
@@ -11,12 +11,12 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-// View is what there is to draw.
+// View is the data to draw.
 type View struct {
 	Title      string      `json:"cluster"`
 	Copies     int         `json:"replicationFactor"`
-	Keys       uint64      `json:"keys"`  // each counted once
-	Bytes      uint64      `json:"bytes"` // of keys and values, each counted once
+	Keys       uint64      `json:"keys"`  // not counting replication
+	Bytes      uint64      `json:"bytes"` // key and value bytes, not counting replication
 	Nodes      []Node      `json:"nodes"`
 	Partitions []Partition `json:"partitions"`
 }
@@ -26,16 +26,16 @@ type Node struct {
 	Name  string `json:"name"`
 	State string `json:"state"`
 	Zone  string `json:"zone,omitempty"`
-	// Points are its virtual nodes, as parts of the whole ring from 0 to 1.
+	// Points are the positions of the virtual nodes, as fractions of the ring from 0 to 1.
 	Points []float64 `json:"-"`
-	// VirtualNodes is their number, Owns the part of the ring that lies before
-	// them: what it would lead if there were nothing to balance.
+	// VirtualNodes is len(Points). Owns is the fraction of the ring that precedes those points, which the node would
+	// lead without any balancing.
 	VirtualNodes int     `json:"virtualNodes"`
 	Owns         float64 `json:"owns"`
-	Leads        int     `json:"leads"`  // partitions
-	Copies       int     `json:"copies"` // of partitions
+	Leads        int     `json:"leads"`  // number of partitions led
+	Copies       int     `json:"copies"` // number of replicas
 	LedKeys      uint64  `json:"ledKeys"`
-	Keys         uint64  `json:"keys"` // in all its copies
+	Keys         uint64  `json:"keys"` // across all its replicas
 	Bytes        uint64  `json:"bytes"`
 }
 
@@ -45,13 +45,13 @@ type Partition struct {
 	FirstSlot int    `json:"firstSlot"`
 	LastSlot  int    `json:"lastSlot"`
 	Leader    string `json:"leader,omitempty"`
-	// Copies are the nodes that hold it, the leader first.
+	// Copies lists the nodes that have a replica, leader first.
 	Copies []string `json:"copies"`
 	Keys   uint64   `json:"keys"`
 	Bytes  uint64   `json:"bytes"`
 }
 
-// Of makes the view of an observation.
+// New builds the view of an observation.
 func Of(o *target.Observation) *View {
 	s := o.Summarize()
 	v := &View{Title: o.Name, Copies: s.ReplicationFactor, Keys: s.Keys, Bytes: s.Bytes}
@@ -100,7 +100,7 @@ func (v *View) node(name string) *Node {
 	return nil
 }
 
-// addPoints fills in the virtual nodes, if the map is known.
+// addPoints fills in the virtual nodes if the cluster map is known.
 func (v *View) addPoints(o *target.Observation) {
 	if o.Record == nil || o.Record.Map == nil {
 		return
@@ -131,15 +131,14 @@ func (v *View) addPoints(o *target.Observation) {
 	slices.SortFunc(all, func(a, b point) int { return cmp.Compare(a.at, b.at) })
 	for i, p := range all {
 		before := all[(i+len(all)-1)%len(all)].at
-		p.node.Owns += float64(p.at-before) / whole // wraps around as the ring does
+		p.node.Owns += float64(p.at-before) / whole // unsigned subtraction wraps around the ring
 	}
 	if len(all) == 1 {
 		all[0].node.Owns = 1
 	}
 }
 
-// nodeColor is the colour of node i of n as hue, in degrees; saturation and
-// lightness are the drawer's choice.
+// nodeColor returns the hue, in degrees, of node i out of n. The caller chooses saturation and lightness.
 func nodeColor(i, n int) float64 { return 360*float64(i)/float64(max(n, 1)) + 210 }
 
 func hsl(hue float64, saturation, lightness int) string {

@@ -12,21 +12,20 @@ import (
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
-// askTimeout bounds the questions behind one observation: a node that is well
-// answers in milliseconds.
+// statusTimeout bounds the status requests of one observation. A healthy node responds within milliseconds.
 const askTimeout = 2 * time.Second
 
-// Asker asks nodes for their status and keeps the connections. The zero value is
-// ready; it is safe for concurrent use.
+// StatusPoller fetches the status of nodes and caches the connections. The zero value is ready to use, and it is safe
+// for concurrent use.
 type Asker struct {
 	mu       sync.Mutex
-	identity *pki.Identity          // see Show; guarded by mu
-	cluster  pki.Name               // whose nodes they are; guarded by mu
+	identity *pki.Identity          // see SetIdentity; guarded by mu
+	cluster  pki.Name               // expected in node certificates; guarded by mu
 	clients  map[string]*rpc.Client // by address; guarded by mu
 }
 
-// Show makes nodes be asked with a certificate from now on; nil: without. Those that do not
-// speak TLS are asked all the same.
+// SetIdentity sets the client certificate for future requests; nil means none. Nodes that do not support TLS are still
+// contacted.
 func (a *Asker) Show(i *pki.Identity, n pki.Name) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -36,8 +35,8 @@ func (a *Asker) Show(i *pki.Identity, n pki.Name) {
 	}
 }
 
-// Ask fills in the answers of all nodes, at once. address says where a node's peer
-// port is.
+// Poll fetches the status of all nodes concurrently and stores the results in nodes. address resolves a node's peer
+// address.
 func (a *Asker) Ask(ctx context.Context, nodes []Node, address func(ctx context.Context, node string) (string, error)) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -58,8 +57,7 @@ func (a *Asker) Ask(ctx context.Context, nodes []Node, address func(ctx context.
 	all.Wait()
 }
 
-// Plain returns the reason of a failed request without the request: "connection
-// refused" and not the URL in front of it.
+// UnwrapURLError strips the method and URL from a request error, leaving only its cause, such as "connection refused".
 func Plain(err error) error {
 	if request := new(url.Error); errors.As(err, &request) {
 		return request.Err
@@ -81,14 +79,14 @@ func (a *Asker) client(address string) *rpc.Client {
 	return c
 }
 
-// NewClient returns a client of one's own for a node's peer port.
+// NewClient returns an uncached client for a node's peer port. The caller must close it.
 func (a *Asker) NewClient(address string) *rpc.Client {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.newClient(address)
 }
 
-// newClient is NewClient. The caller holds mu.
+// newClientLocked implements NewClient. The caller must hold mu.
 func (a *Asker) newClient(address string) *rpc.Client {
 	identity, cluster := a.identity, a.cluster
 	if identity == nil {
@@ -97,14 +95,14 @@ func (a *Asker) newClient(address string) *rpc.Client {
 	return rpc.NewTLSClient(address, func() *tls.Config { return pki.ClientConfig(identity, cluster) }, func() bool { return true })
 }
 
-// Close drops the connections.
+// Close closes the cached connections.
 func (a *Asker) Close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.drop()
 }
 
-// drop forgets the connections. The caller holds mu.
+// closeClientsLocked closes and discards the cached clients. The caller must hold mu.
 func (a *Asker) drop() {
 	for _, c := range a.clients {
 		c.Close()

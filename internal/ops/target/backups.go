@@ -14,18 +14,18 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rpc"
 )
 
-// backupTimeout bounds a request about backups: the place may be slow to answer.
+// backupTimeout bounds a backup request. The backup location may be slow to respond.
 const backupTimeout = 30 * time.Second
 
-// nodeBackups are the backups of a cluster through whichever node answers: any passes
-// requests on. It is not safe for concurrent use.
+// nodeBackups sends backup requests to any node that responds, since every node forwards them. It is not safe for
+// concurrent use.
 type nodeBackups struct {
 	target Target
-	nodes  []string // that answered; nil: look which do
-	old    bool     // they run a build without backups
+	nodes  []string // responding nodes; nil means observe first
+	old    bool     // the nodes' version has no backup support
 }
 
-// NodeBackups returns what the nodes of a cluster know and do about its backups.
+// NodeBackups returns a BackupAdmin that sends its requests to the nodes of t.
 func NodeBackups(t Target) cluster.BackupAdmin { return &nodeBackups{target: t} }
 
 // BackupsStatus implements cluster.BackupAdmin.
@@ -69,8 +69,8 @@ func (b *nodeBackups) FindBackup(ctx context.Context, r cluster.RestoreWish) (f 
 	return f, err
 }
 
-// ask calls one node after the other until one answers. What changes nothing may be asked
-// again where a connection broke off.
+// callAny tries the nodes in turn until one responds. A request that may have reached a node is retried only if it is
+// idempotent and failed with a transport error.
 func (b *nodeBackups) ask(ctx context.Context, again bool, call func(context.Context, *rpc.Client) error) error {
 	if b.nodes == nil {
 		o, err := b.target.Observe(ctx)
@@ -89,23 +89,23 @@ func (b *nodeBackups) ask(ctx context.Context, again bool, call func(context.Con
 			break
 		}
 	}
-	b.nodes = nil // others may be there now
+	b.nodes = nil // observe again next time
 	if b.old && !answered(err) {
 		return fmt.Errorf("%w: the nodes may be running a version without backup support: upgrade them (%w)", ErrRefused, err)
 	}
 	return inWords(err)
 }
 
-// kinds are the errors of nodes that say to programs what others say to people.
+// sentinelErrors are the machine-readable error kinds that nodes return.
 var kinds = []error{cluster.ErrConflict, cluster.ErrInvalid, cluster.ErrNotFound, cluster.ErrNotLeader, cluster.ErrWrongCluster}
 
-// answered tells whether an error is what a node that knows backups says.
+// isBackupAPIError reports whether err is a response from a node that supports backups.
 func answered(err error) bool {
 	_, problem := errors.AsType[*cluster.BackupProblem](err)
 	return problem || slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 }
 
-// inWords leaves out of the text of an error what is only there for programs.
+// trimSentinel removes the trailing sentinel from an error's message. The result still wraps err.
 func inWords(err error) error {
 	for _, kind := range kinds {
 		if text, ok := strings.CutSuffix(err.Error(), ": "+kind.Error()); ok {
@@ -123,7 +123,7 @@ type worded struct {
 func (w *worded) Error() string { return w.text }
 func (w *worded) Unwrap() error { return w.cause }
 
-// see notes whom to ask.
+// selectNodes records which of the observed nodes to send requests to.
 func (b *nodeBackups) see(o *Observation) {
 	b.old = true
 	for i := range o.Nodes {
@@ -134,7 +134,7 @@ func (b *nodeBackups) see(o *Observation) {
 	}
 }
 
-// askNode calls one node. heard is false if the request has certainly not reached it.
+// callNode calls one node. maybeSent is false if the request certainly did not reach it.
 func (b *nodeBackups) askNode(ctx context.Context, node string, call func(context.Context, *rpc.Client) error) (heard bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
 	defer cancel()
@@ -149,13 +149,13 @@ func (b *nodeBackups) askNode(ctx context.Context, node string, call func(contex
 	return !ok || dial.Op != "dial", err
 }
 
-// broken tells whether an error is of the connection, and not what a node answered.
+// isTransportError reports whether err is a connection failure rather than a node's response.
 func broken(err error) bool {
 	_, ok := errors.AsType[*url.Error](err)
 	return ok
 }
 
-// Backups returns how the backups of an observed cluster are; nil if no node tells.
+// Backups returns the backup status of an observed cluster, or nil if no node provides it.
 func Backups(ctx context.Context, t Target, o *Observation) *cluster.BackupsStatus {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -170,8 +170,7 @@ func Backups(ctx context.Context, t Target, o *Observation) *cluster.BackupsStat
 	return s
 }
 
-// Newest returns the newest backup that can be restored, as far as is known; nil if there is
-// none.
+// NewestBackup returns the newest backup that is complete and not known to be damaged, or nil.
 func Newest(s *cluster.BackupsStatus) *cluster.Backup {
 	for i := range s.Backups {
 		if b := &s.Backups[i]; !b.Incomplete && b.Damage == "" {
@@ -181,8 +180,8 @@ func Newest(s *cluster.BackupsStatus) *cluster.Backup {
 	return nil
 }
 
-// Restorable says in one line how far back and up to when a cluster can be brought back:
-// "restorable until 14:02:51, verified on Sunday".
+// DescribeRestorable summarizes the latest restore point and the last verification in one line: "restorable up to
+// 14:02:51, verified on Sunday".
 func Restorable(s *cluster.BackupsStatus, now time.Time) string {
 	b := Newest(s)
 	if b == nil {
@@ -201,8 +200,7 @@ func Restorable(s *cluster.BackupsStatus, now time.Time) string {
 	return text + ", verified " + day(verified, now)
 }
 
-// Moment is a point in time for people, in the zone of now, and no longer than it must be:
-// "14:02:51", "2026-12-21 14:02".
+// FormatTime formats m in the time zone of now, omitting the date if it is today: "14:02:51" or "2026-12-21 14:02".
 func Moment(m cluster.Millis, now time.Time) string {
 	t := time.UnixMilli(int64(m)).In(now.Location())
 	if daysApart(t, now) == 0 {
@@ -211,7 +209,7 @@ func Moment(m cluster.Millis, now time.Time) string {
 	return t.Format("2006-01-02 15:04")
 }
 
-// day is the day of a moment: "today", "on Sunday", "on 2026-12-01".
+// formatDay formats the day of m relative to now: "today", "on Sunday" or "on 2026-12-01".
 func day(m cluster.Millis, now time.Time) string {
 	t := time.UnixMilli(int64(m)).In(now.Location())
 	switch days := daysApart(t, now); {
@@ -223,7 +221,7 @@ func day(m cluster.Millis, now time.Time) string {
 	return "on " + t.Format(time.DateOnly)
 }
 
-// daysApart is how many midnights are between two moments.
+// daysApart returns the number of calendar days from t to now.
 func daysApart(t, now time.Time) int {
 	midnight := func(t time.Time) time.Time { return time.Date(t.Year(), t.Month(), t.Day(), 0, 0, 0, 0, time.UTC) }
 	return int(midnight(now).Sub(midnight(t)) / (24 * time.Hour))

@@ -7,31 +7,31 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// ChangeKind groups changes.
+// ChangeKind classifies a Change.
 type ChangeKind string
 
 // The kinds of changes.
 const (
-	NodeChanged   ChangeKind = "node"    // came, went, is up, is down
-	CopyMade      ChangeKind = "copied"  // a node has become a full copy of a partition
-	CopyRemoved   ChangeKind = "removed" // a node's copy has left a partition
-	PartitionMade ChangeKind = "split"   // a partition has given half of its slots to a new one
+	NodeChanged   ChangeKind = "node"    // a node was added or removed, or changed state
+	CopyMade      ChangeKind = "copied"  // a node became a voter of a partition
+	CopyRemoved   ChangeKind = "removed" // a node is no longer a voter of a partition
+	PartitionMade ChangeKind = "split"   // a partition gave half of its slots to a new one
 	LeaderChanged ChangeKind = "leader"
-	ClusterState  ChangeKind = "cluster" // availability, blocked, settled
+	ClusterState  ChangeKind = "cluster" // the cluster became blocked, unblocked, ready or unready
 )
 
-// Change is what differs between two observations, for people.
+// Change is a human-readable difference between two observations.
 type Change struct {
 	Kind ChangeKind `json:"kind"`
 	Text string     `json:"text"`
 
-	// Of CopyMade and CopyRemoved: which copy it was, and the keys in it.
+	// For ReplicaAdded and ReplicaRemoved, these fields identify the replica and give its key count.
 	Node      string `json:"node,omitempty"`
 	Partition uint32 `json:"partition,omitempty"`
 	Keys      uint64 `json:"keys,omitempty"`
 }
 
-// Changes returns what happened from before to after.
+// Changes returns the differences between two observations.
 func Changes(before, after *Observation) []Change {
 	var out []Change
 	add := func(kind ChangeKind, format string, args ...any) {
@@ -73,7 +73,7 @@ func Changes(before, after *Observation) []Change {
 	return out
 }
 
-// states tells what the coordinator says that it did not say before.
+// addStateChanges reports changes in whether the cluster is blocked or ready.
 func states(before, after *Observation, add func(kind ChangeKind, format string, args ...any)) {
 	for _, b := range after.Blocked {
 		if !slices.Contains(before.Blocked, b) {
@@ -92,7 +92,7 @@ func states(before, after *Observation, add func(kind ChangeKind, format string,
 	}
 }
 
-// copies tells which nodes came to be full copies of a partition, and which left.
+// replicaChanges returns the voters that were added to or removed from a partition.
 func copies(was, now *Partition) (out []Change) {
 	voters := func(p *Partition) (nodes []string) {
 		for _, c := range p.Copies {

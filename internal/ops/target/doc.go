@@ -1,5 +1,4 @@
-// Package target is the clusters that kvctl works with: it looks at one, changes
-// what is wanted of it, and reaches its nodes. A Target is a cluster on this
-// machine (Local) or a KVCluster in Kubernetes (package kube); what is made of an
-// Observation is the same for both.
+// Package target abstracts the clusters that kvctl operates on. A Target observes a cluster, changes its desired state
+// and connects to its nodes. It is either a cluster on this machine (Local) or a KVCluster in Kubernetes (package
+// kube). Both produce the same kind of Observation.
 package target

@@ -5,30 +5,27 @@ import (
 	"errors"
 )
 
-// ErrNotNow means that a wish has to wait: nothing was changed, and the same wish may
-// be granted a little later.
+// ErrTryLater means that a request changed nothing and may succeed if it is retried later.
 var ErrNotNow = errors.New("not possible right now")
 
-// Keeper is a Target whose nodes get volumes and machines from somebody else, who also
-// takes them back: a KVCluster. Its changing methods return when the wish is recorded.
+// Maintainer is a Target whose volumes and machines are managed by an orchestrator, that is, a KVCluster. Its mutating
+// methods return as soon as the request is recorded.
 type Keeper interface {
 	Target
-	// ReplaceVolume asks for the node to go on with an empty volume. The operator does
-	// so when it has proof that the cluster does without the old one.
+	// ReplaceVolume requests a new, empty volume for the node. The operator proceeds once it has proof that the cluster
+	// does not need the old one.
 	ReplaceVolume(ctx context.Context, node string) error
-	// SetStopped asks for all nodes to stop, or to run again. Volumes stay.
+	// SetStopped requests that all nodes stop or start again. Volumes are kept.
 	SetStopped(ctx context.Context, stopped bool) error
 
-	// Volumes fills in the Volume of every node of the observation, as far as it may be
-	// seen.
+	// LoadVolumes fills in the Volume of every node in o, as far as the user's permissions allow.
 	Volumes(ctx context.Context, o *Observation) error
-	// CloseMachine keeps new pods off a machine. What runs there stays. The error is
-	// ErrRefused if there is no such machine, or no other one that pods could go to.
+	// Cordon marks a machine as unschedulable without affecting running pods. It returns ErrRefused if the machine does
+	// not exist or no other machine is schedulable.
 	CloseMachine(ctx context.Context, machine string) error
-	// Evict asks a node to leave its machine with its volume. The error is ErrNotNow
-	// while the disruption budget does not allow it.
+	// Evict evicts a node's pod, which keeps its volume. It returns ErrTryLater while the disruption budget forbids the
+	// eviction.
 	Evict(ctx context.Context, node string) error
-	// Everywhere returns all KVClusters of the same Kubernetes cluster, this one
-	// included.
+	// AllClusters returns all KVClusters in the Kubernetes cluster, including this one.
 	Everywhere(ctx context.Context) ([]Keeper, error)
 }

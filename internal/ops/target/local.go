@@ -15,21 +15,19 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// Local is a cluster that kvctl local or kvctl coordinate runs on a folder of this
-// machine.
+// Local is a cluster that kvctl local or kvctl coordinate runs from a directory on this machine.
 type Local struct {
 	dir   string
 	asker Asker
 
 	mu         sync.Mutex
-	identified time.Time                  // when the certificate for the nodes was read; guarded by mu
+	identified time.Time                  // when the certificate was last read; guarded by mu
 	addresses  map[string]map[Port]string // by node, as of the last observation; guarded by mu
 }
 
 var _ Target = (*Local)(nil)
 
-// NewLocal returns the cluster in a folder. It looks at nothing yet: the cluster
-// may be started later, or anew.
+// NewLocal returns the cluster in dir. It does no I/O, so the cluster may be started or restarted later.
 func NewLocal(dir string) *Local { return &Local{dir: dir} }
 
 func (l *Local) String() string { return "the cluster in " + l.dir }
@@ -45,7 +43,7 @@ func (l *Local) connect() (*localcluster.Client, error) {
 	return c, asUnreachable(err)
 }
 
-// asUnreachable adds the word for programs to errors that mean it.
+// asUnreachable makes localcluster.ErrNotRunning also match ErrUnreachable.
 func asUnreachable(err error) error {
 	if errors.Is(err, localcluster.ErrNotRunning) {
 		return &unreachable{err}
@@ -53,7 +51,7 @@ func asUnreachable(err error) error {
 	return err
 }
 
-// unreachable is ErrUnreachable with the text of its cause alone.
+// unreachableError matches ErrUnreachable but has the message of its cause.
 type unreachable struct{ cause error }
 
 func (u *unreachable) Error() string   { return u.cause.Error() }
@@ -106,10 +104,10 @@ func (l *Local) look(ctx context.Context) (*Observation, error) {
 	return o, nil
 }
 
-// identityAge is for how long a certificate counts before it is read again: it may be renewed.
+// identityMaxAge is how long the certificate is cached. It is reloaded to pick up renewals.
 const identityAge = time.Minute
 
-// identify has nodes shown the certificate that their coordinator has.
+// refreshIdentity loads the coordinator's certificate into the poller.
 func (l *Local) identify(client *localcluster.Client) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -193,7 +191,7 @@ func (l *Local) wish(make func(*localcluster.Client) error) error {
 	return asUnreachable(make(c))
 }
 
-// NextName implements Target: n4 after n1, n2 and n3.
+// NextName implements Target. For example, n4 follows n1, n2 and n3.
 func (l *Local) NextName(o *Observation) string {
 	most := 0
 	for _, n := range o.Nodes {
@@ -206,8 +204,7 @@ func (l *Local) NextName(o *Observation) string {
 	return "n" + strconv.Itoa(most+1)
 }
 
-// LastToGo implements Target: the node that was added last. Any other can be
-// removed as well.
+// NextToRemove implements Target. It returns the most recently added node, although any node can be removed.
 func (l *Local) LastToGo(o *Observation) string {
 	for i := len(o.Nodes) - 1; i >= 0; i-- {
 		if !o.Nodes[i].Leaving {

@@ -13,20 +13,19 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// secureDir is where kvctl local --secure keeps password and certificates, in the folder of
-// the cluster.
+// secureDir is the subdirectory in which kvctl local --secure stores the password and certificates.
 const secureDir = "secure"
 
 // NewClient implements Target.
 func (l *Local) NewClient(address string) *rpc.Client { return l.asker.NewClient(address) }
 
-// PasswordKeeper is a Target that knows where people find the password of the user default.
+// PasswordLocator is a Target that knows where the default user's password is stored.
 type PasswordKeeper interface {
-	// PasswordCommand prints it; "" if there is none.
+	// PasswordCommand returns a shell command that prints the password, or "" if there is none.
 	PasswordCommand(ctx context.Context) string
 }
 
-// PasswordCommand implements PasswordKeeper.
+// PasswordCommand implements PasswordLocator.
 func (l *Local) PasswordCommand(context.Context) string {
 	file := filepath.Join(l.dir, secureDir, "password")
 	if _, err := os.Stat(file); err != nil {
@@ -35,15 +34,14 @@ func (l *Local) PasswordCommand(context.Context) string {
 	return "cat " + file
 }
 
-// Rotator is a Target of which somebody else keeps the passwords, and brings them into force:
-// a KVCluster with its Secrets.
+// Rotator is a Target whose passwords are stored and applied externally, as for a KVCluster with its Secrets.
 type Rotator interface {
-	// Rotate gives a user a new password beside the one that he has or, without one, ends the
-	// one of before. It returns where that was noted; "" if nobody keeps this user's password.
+	// Rotate gives user a new password and keeps the current one valid. If password is empty, it revokes the previous
+	// password instead. It returns where the change was stored, or "" if the user's password is not managed externally.
 	Rotate(ctx context.Context, user, password string) (where string, err error)
 }
 
-// KeepPassword replaces what Login returns, if there is something.
+// SavePassword replaces the stored password that Login returns. It does nothing if none is stored.
 func (l *Local) KeepPassword(password string) error {
 	file := filepath.Join(l.dir, secureDir, "password")
 	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {

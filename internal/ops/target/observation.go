@@ -11,45 +11,44 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// Observation is what a cluster's nodes, its coordinator and its record say, at one
-// moment.
+// Observation is a snapshot of the state reported by a cluster's nodes, coordinator and record.
 type Observation struct {
-	Name string // of the cluster, for people
-	// Namespace and Object are where kubectl finds the KVCluster: "shop" and
-	// "kvcluster/demo". Empty for a cluster on this machine.
+	Name string // display name of the cluster
+	// Namespace and Object identify the KVCluster for kubectl, such as "shop" and "kvcluster/demo". Both are empty for
+	// a local cluster.
 	Namespace, Object string
 	At                time.Time
-	// Wanted is what was asked for, granted or not.
+	// Desired is the requested state, which may not have been reached.
 	Wanted Wanted
-	// Record is the coordinator's; nil, with the reason, if it cannot be read.
+	// Record is the coordinator's record. If it cannot be read, it is nil and RecordErr says why.
 	Record    *coordinator.Record
 	RecordErr error
 	// Nodes are in the order in which they were added.
 	Nodes []Node
 
-	// Users are who may use the cluster; nil while nobody had a reason to look.
+	// Users is the access control status, or nil if it has not been fetched.
 	Users *cluster.UsersStatus
-	// Backups are those of the cluster; nil while nobody had a reason to look, or nobody told.
+	// Backups is the backup status, or nil if it has not been fetched or no node provided it.
 	Backups *cluster.BackupsStatus
-	// IgnoresEarlierBackups: the warning about backups of a predecessor was dismissed.
+	// IgnoresEarlierBackups is true if the warning about a predecessor's backups was dismissed.
 	IgnoresEarlierBackups bool
 
-	// What the coordinator says.
+	// The coordinator's status.
 
 	Available bool // every partition has a leader that a quorum follows
-	Settled   bool // all is as wanted: members, copies, places
+	Settled   bool // members, replicas and placement match the desired state
 	Progress  Progress
-	Notes     []string // what is done and waited for
-	Blocked   []string // what stands in the way
-	// Stale says why what the coordinator says may be old, so that nothing is done
-	// about new wishes either; empty if it is not. Remedy is where to look then.
+	Notes     []string // current activities and waits
+	Blocked   []string // obstacles to progress
+	// Stale, if not empty, explains why the coordinator's status may be outdated and new changes are not applied.
+	// Remedy then suggests what to check.
 	Stale  string
 	Remedy string
-	// Stopped: no node should run, by wish. The data stays on the volumes.
+	// Stopped is true if all nodes were asked to stop. The data stays on the volumes.
 	Stopped bool
 }
 
-// Wanted is the size that was asked for.
+// DesiredState is the requested size of a cluster.
 type Wanted struct {
 	Nodes             int
 	ReplicationFactor int
@@ -57,54 +56,53 @@ type Wanted struct {
 	VirtualNodes      int
 }
 
-// Progress is how far moves are, counted from when there were none.
+// Progress counts the replica moves since the cluster last had none pending.
 type Progress struct {
 	MovesDone, MovesTotal int
-	BytesDone, BytesTotal uint64 // of keys and values; 0 if not known
+	BytesDone, BytesTotal uint64 // key and value bytes; 0 if unknown
 	ETA                   time.Duration
 }
 
-// Node is one node or the place of one.
+// Node is a node of the cluster, which may be desired but not yet running.
 type Node struct {
 	Name      string
 	Zone      string
 	Leaving   bool
-	Addresses map[Port]string // as the cluster knows them
+	Addresses map[Port]string // as advertised within the cluster
 
-	PID      int // of a local process that runs; else 0
+	PID      int // process ID of a running local node, otherwise 0
 	Restarts int
-	LastExit string // how its process ended the last time; empty if it never has
-	NotReady string // why it cannot serve all; empty if it can or that is not known
+	LastExit string // how the process last exited; empty if it never has
+	NotReady string // why the node is not ready; empty if ready or unknown
 
-	// Life is another one each time the node is given a new place to run, where
-	// somebody hands these out: the UID of its pod.
+	// PodUID is the UID of the node's pod. It changes whenever the pod is recreated, and is empty if there is no pod.
 	Life string
-	// Machine is the Kubernetes node that the pod is on; empty if there is none.
+	// Machine is the Kubernetes node that runs the pod, if any.
 	Machine string
-	// Volume is nil where it is a folder, and while nobody had a reason to look.
+	// Volume is nil for a local node, and until volumes have been loaded.
 	Volume *Volume
 
-	// Status is its answer; nil, with the reason, if it gave none.
+	// Status is the node's response. If the node did not respond, it is nil and Err says why.
 	Status *cluster.NodeStatus
 	Err    error
 	Asked  time.Time
 }
 
-// Volume is what a node keeps its data on, as Kubernetes knows it.
+// Volume describes a node's persistent volume in Kubernetes.
 type Volume struct {
-	Claim string // by name
-	Class string // its storage class; empty if it has none
-	Waits bool   // the claim has not got a volume yet
-	// Machine is the only one that has the volume, and Closed tells that new pods
-	// are kept off it. Empty if the volume can follow its node, or nobody knows.
+	Claim string // name of the claim
+	Class string // storage class, if any
+	Waits bool   // the claim has no volume yet
+	// Machine is the machine that the volume is local to, and Cordoned is true if that machine is unschedulable.
+	// Machine is empty if the volume can be attached elsewhere or its location is unknown.
 	Machine string
 	Closed  bool
 }
 
-// Up tells whether the node answered.
+// Up reports whether the node responded.
 func (n *Node) Up() bool { return n.Status != nil }
 
-// Node returns the node of that name, or nil.
+// Node returns the node with the given name, or nil.
 func (o *Observation) Node(name string) *Node {
 	for i := range o.Nodes {
 		if o.Nodes[i].Name == name {
@@ -114,10 +112,10 @@ func (o *Observation) Node(name string) *Node {
 	return nil
 }
 
-// Ready means that all is there and all is as wanted.
+// Ready reports whether the cluster is available and in its desired state.
 func (o *Observation) Ready() bool { return o.Available && o.Settled }
 
-// Restoring is how far the nodes are with what a new cluster begins with; nil if they have it.
+// RestoreProgress returns the progress of a new cluster's restore, or nil if none is running.
 func (o *Observation) Restoring() *cluster.RestoreProgress {
 	var nodes []*cluster.NodeStatus
 	for i := range o.Nodes {
@@ -126,7 +124,7 @@ func (o *Observation) Restoring() *cluster.RestoreProgress {
 	return localcluster.Restoring(nodes)
 }
 
-// NameOf returns the name of a node by its ID; its short ID if nobody knows more.
+// NameOf returns the name of the node with the given ID, or the short ID if the name is unknown.
 func (o *Observation) NameOf(id cluster.NodeID) string {
 	for i := range o.Nodes {
 		if s := o.Nodes[i].Status; s != nil && s.Node == id {
@@ -144,7 +142,7 @@ func (o *Observation) NameOf(id cluster.NodeID) string {
 	return id.Short()
 }
 
-// ClusterID is the random name of the cluster; empty before its first map.
+// ClusterID returns the cluster's random ID, or "" before the first cluster map exists.
 func (o *Observation) ClusterID() string {
 	if o.Record != nil && o.Record.ClusterID != "" {
 		return o.Record.ClusterID
@@ -157,7 +155,7 @@ func (o *Observation) ClusterID() string {
 	return ""
 }
 
-// ReplicationFactor is the one in force; before there is a map, the wanted one.
+// ReplicationFactor returns the applied replication factor, or the desired one if there is no cluster map yet.
 func (o *Observation) ReplicationFactor() int {
 	if o.Record != nil && o.Record.Map != nil {
 		return o.Record.Map.ReplicationFactor
@@ -165,36 +163,35 @@ func (o *Observation) ReplicationFactor() int {
 	return o.Wanted.ReplicationFactor
 }
 
-// Partition is what the nodes together say about one partition.
+// Partition is the state of one partition, combined from the reports of all nodes.
 type Partition struct {
 	ID    uint32
 	Slots ring.Range
 	Term  uint64
-	// Leader is the node that proved to lead; nil if none did.
+	// Leader is the node with confirmed leadership, or nil.
 	Leader *Node
-	// Copies are all that there should be, by the leader's configuration or else
-	// the newest that anybody reports, in the order of replica IDs.
+	// Replicas lists the configured replicas in order of ID. It uses the leader's configuration or, without a leader,
+	// the newest one reported.
 	Copies []Copy
-	Keys   uint64 // at the leader, or the most that anybody has
+	Keys   uint64 // the leader's count, or else the highest reported
 	Bytes  uint64
-	// Changing: its membership is between two states.
+	// Reconfiguring is true while a membership change is in progress.
 	Changing bool
 }
 
-// Copy is one replica of a partition.
+// Replica is one replica of a partition.
 type Copy struct {
 	Replica  uint64
 	Node     string
-	Learner  bool // still being filled: does not count for a majority
-	Answers  bool // its node does, and has it
+	Learner  bool // still catching up; does not count toward a quorum
+	Answers  bool // its node responded and has the replica
 	Refused  string
-	Catching bool // is being sent a snapshot
-	// Behind is how many log entries it lacks, as the leader knows; -1 if nobody
-	// does.
+	Catching bool
+	// Lag is the number of log entries by which the replica trails the leader, or -1 if unknown.
 	Behind int64
 }
 
-// Majority tells whether enough copies answer for writes to go on.
+// HasQuorum reports whether a majority of voters is responding and not quarantined.
 func (p *Partition) Majority() bool {
 	voters, answering := 0, 0
 	for _, c := range p.Copies {
@@ -208,13 +205,13 @@ func (p *Partition) Majority() bool {
 	return voters > 0 && answering > voters/2
 }
 
-// report is one replica as its node reports it.
+// replicaReport is a replica's status and the node that reported it.
 type report struct {
 	node *Node
 	*cluster.ReplicaStatus
 }
 
-// Partitions sorts the nodes' reports by partition. One that a split has yet to make has no slots and is left out.
+// Partitions groups the nodes' reports by partition. It omits the children of pending splits, which have no slots yet.
 func (o *Observation) Partitions() []Partition {
 	ranges := o.ranges()
 	reports := make([][]report, len(ranges))
@@ -240,7 +237,8 @@ func (o *Observation) Partitions() []Partition {
 	return out
 }
 
-// ranges returns the slots of each partition, by number; those that are wanted before there is a map.
+// ranges returns the slot range of each partition, indexed by ID. Before there is a cluster map, it uses the desired
+// partition count.
 func (o *Observation) ranges() []ring.Range {
 	switch {
 	case o.Record != nil && o.Record.Map != nil:

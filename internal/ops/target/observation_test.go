@@ -65,7 +65,7 @@ func TestChangesTellWhatMoved(t *testing.T) {
 	require.Empty(t, target.Changes(before, after))
 
 	targettest.Down(after, "n4")
-	for _, n := range after.Nodes { // the second copy goes from its node to n4
+	for _, n := range after.Nodes { // move the second replica to n4
 		if r := targettest.Replica(after, n.Name, 0); r != nil {
 			r.Config.Index = 9
 			r.Config.Voters = []cluster.Replica{r.Config.Voters[0], r.Config.Voters[2], {ID: 4, Node: targettest.NodeID(3)}}
@@ -119,7 +119,8 @@ func TestWhatIsLackingIsSaidWithItsPlace(t *testing.T) {
 	require.Equal(t, 0, targettest.Observe(3, 8, 1).Beside("n1"))
 }
 
-// TestAMomentOfDoubtIsNoNews: the coordinator looked when an answer was late.
+// TestObserveStableRetriesTransientStates checks that a brief unsettled state, such as one caused by a late status
+// response, is not reported.
 func TestAMomentOfDoubtIsNoNews(t *testing.T) {
 	looks := 0
 	look := func(context.Context) (*target.Observation, error) {
@@ -147,7 +148,7 @@ func TestAMomentOfDoubtIsNoNews(t *testing.T) {
 	require.Equal(t, 1, looks)
 }
 
-// unled is the moment of an election in partition 5.
+// removeLeader puts partition 5 in the middle of an election.
 func unled(o *target.Observation) {
 	for _, n := range o.Nodes {
 		if r := targettest.Replica(o, n.Name, 5); r.Role == cluster.RoleLeader {

@@ -6,40 +6,43 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Restore describes a new cluster that begins with a backup.
+// RestoreOptions describe a new cluster to create from a backup.
 type Restore struct {
 	cluster.RestoreWish
-	// Secret has the credentials for the place; empty: the pods' identity has the rights.
+	// Secret names the Secret with the credentials for the backup location. If it is empty, the pods' workload identity
+	// is used.
 	Secret string
-	// Claim is a PersistentVolumeClaim that all pods mount, for a place that is a folder.
+	// Claim names a PersistentVolumeClaim that all pods mount if the backup location is a directory.
 	Claim string
-	Nodes int // 0: as Like or the backup has it, or three
-	// Storage is the size of each volume, such as 20Gi; empty: as Like or the backup has it, or the default.
+	Nodes int // 0 means the value from Like or the backup, or else 3
+	// Storage is the size of each volume, such as 20Gi. If it is empty, the size comes from Like or the backup, or else
+	// is the default.
 	Storage string
-	// Like is a cluster whose spec the new one gets; empty: the settings that the backup records.
+	// Like names a cluster whose spec is copied. If it is empty, the settings recorded in the backup are used.
 	Like string
-	// MakeBackups says whether the new cluster makes backups; nil: only if it has the name of the cluster that made the backup.
+	// MakeBackups enables backups for the new cluster. If it is nil, they are enabled only if the new cluster has the
+	// original's name.
 	MakeBackups *bool
 }
 
-// Restored describes where a restored cluster came from.
+// RestoreResult describes the source of a restored cluster.
 type Restored struct {
 	Backup  string // CLUSTERID/NAME
-	Cluster string // NAMESPACE/NAME of the cluster that made it; empty if the backup does not record it
-	// ChangedSettings are the fields of the spec that differ from that cluster's.
+	Cluster string // NAMESPACE/NAME of the original cluster; empty if not recorded
+	// ChangedSettings lists the spec fields that differ from the original cluster.
 	ChangedSettings []string
 	MakesBackups    bool
-	// Candidates are the clusters in the location, one line each, while the restore waits for a choice.
+	// Candidates describes each cluster in the backup location while the restore waits for one to be selected.
 	Candidates []string
 }
 
-// Restorer is a Target that somebody else can make of a backup: a KVCluster that is not there yet.
+// Restorer is a Target that can be created from a backup, that is, a KVCluster that does not exist yet.
 type Restorer interface {
 	Target
-	// Manifest returns the object to be made.
+	// Manifest returns the object to create.
 	Manifest(ctx context.Context, r Restore) (any, error)
-	// Make makes it. The error is ErrRefused if there is one of that name.
+	// Create creates the object. It returns ErrRefused if one with that name exists.
 	Make(ctx context.Context, manifest any) error
-	// Restored tells what became of it.
+	// RestoreResult returns the outcome of the restore.
 	Restored(ctx context.Context) (*Restored, error)
 }

@@ -5,16 +5,14 @@ import (
 	"time"
 )
 
-// Leaders change hands in a moment, and a coordinator that makes its pass in that moment,
-// or when a node answers late, finds that not all is as wanted; a second later it is.
-// Whoever looks in between would read of trouble that is none.
+// A coordinator pass that coincides with a leader change or a late status response finds the cluster unsettled,
+// although it recovers a second later. Observations are retried briefly to avoid reporting such false alarms.
 const (
-	steadyWithin = 3 * time.Second // how long to look again for
+	steadyWithin = 3 * time.Second // how long to keep retrying
 	steadyPause  = 100 * time.Millisecond
 )
 
-// Steady looks, and for a few seconds looks again while doubtful says that what was seen
-// may be such a moment.
+// ObserveStable calls observe, and retries for a few seconds while isTransient reports true for the result.
 func Steady(ctx context.Context, look func(context.Context) (*Observation, error), doubtful func(*Observation) bool) (*Observation, error) {
 	deadline := time.Now().Add(steadyWithin)
 	for {
@@ -30,21 +28,22 @@ func Steady(ctx context.Context, look func(context.Context) (*Observation, error
 	}
 }
 
-// Electing tells whether partitions lack a leader and nothing else: all nodes answer with
-// all copies in order, and nothing moves.
+// IsElecting reports whether missing leaders are the cluster's only problem: all nodes respond, all replicas are in
+// sync and no moves are pending.
 func Electing(o *Observation) bool {
 	sound, leaderless := o.sound()
 	return sound && leaderless
 }
 
-// Hasty is Electing, or that the coordinator is not content for no reason that can be
-// seen.
+// IsTransientlyUnready is like IsElecting, but is also true if the coordinator reports the cluster as not ready for no
+// visible reason.
 func Hasty(o *Observation) bool {
 	sound, leaderless := o.sound()
 	return sound && (leaderless || !o.Ready())
 }
 
-// sound tells whether all is there that should be, but perhaps for leaders.
+// isIntact reports whether the cluster has all its nodes and replicas, ignoring leaders, and if so whether any
+// partition is leaderless.
 func (o *Observation) sound() (sound, leaderless bool) {
 	if o.Progress.MovesDone < o.Progress.MovesTotal || len(o.Blocked) > 0 || o.Stale != "" ||
 		o.Record == nil || o.Record.Map == nil || len(o.Nodes) != o.Wanted.Nodes || len(o.Record.Map.Members) != len(o.Nodes) ||

@@ -9,16 +9,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Summary is the figures of an Observation, as commands print them in JSON and
-// YAML: fields may be added, never renamed or given another meaning.
+// Summary holds the statistics of an Observation that commands print as JSON and YAML. Fields may be added, but must
+// never be renamed or change meaning.
 type Summary struct {
 	Cluster           string      `json:"cluster"`
 	ClusterID         string      `json:"clusterID"` // empty before the first map
 	NodesWanted       int         `json:"nodesWanted"`
-	ReplicationFactor int         `json:"replicationFactor"` // in force
-	CopiesWanted      int         `json:"copiesWanted"`      // the replication factor asked for
+	ReplicationFactor int         `json:"replicationFactor"` // currently applied
+	CopiesWanted      int         `json:"copiesWanted"`      // desired replication factor
 	Partitions        int         `json:"partitions"`
-	Databases         ring.Layout `json:"databases,omitempty"` // Whole: all lie in one partition each; else database 0 is spread
+	Databases         ring.Layout `json:"databases,omitempty"` // Whole: one partition each; else database 0 is sharded
 	VirtualNodes      int         `json:"virtualNodes"`
 	Epoch             uint64      `json:"epoch"`
 	Available         bool        `json:"available"`
@@ -31,19 +31,19 @@ type Summary struct {
 	ETASeconds        int         `json:"etaSeconds,omitempty"`
 	Notes             []string    `json:"notes,omitempty"`
 	Blocked           []string    `json:"blocked,omitempty"`
-	Stale             string      `json:"stale,omitempty"`   // why the coordinator's part may be old
-	Remedy            string      `json:"remedy,omitempty"`  // what to do about that
-	Stopped           bool        `json:"stopped,omitempty"` // by wish: no node runs
+	Stale             string      `json:"stale,omitempty"`   // why the coordinator's status may be outdated
+	Remedy            string      `json:"remedy,omitempty"`  // suggested fix for Stale
+	Stopped           bool        `json:"stopped,omitempty"` // all nodes were asked to stop
 
-	Backups *cluster.BackupsStatus `json:"backups,omitempty"` // nil if nobody looked
-	// Restore is how far the nodes are with what a new cluster begins with; nil if they have it.
+	Backups *cluster.BackupsStatus `json:"backups,omitempty"` // nil if not fetched
+	// Restore is the progress of a new cluster's restore, or nil if none is running.
 	Restore *cluster.RestoreProgress `json:"restore,omitempty"`
 
-	Leaderless int    `json:"leaderless"` // partitions without a proven leader
-	Incomplete int    `json:"incomplete"` // partitions with fewer good copies than wanted
-	Keys       uint64 `json:"keys"`       // each counted once
-	Bytes      uint64 `json:"bytes"`      // of keys and values, each counted once
-	Lag        int64  `json:"lag"`        // log entries that the furthest copy lacks
+	Leaderless int    `json:"leaderless"` // partitions without a confirmed leader
+	Incomplete int    `json:"incomplete"` // partitions with too few healthy replicas
+	Keys       uint64 `json:"keys"`       // not counting replication
+	Bytes      uint64 `json:"bytes"`      // key and value bytes, not counting replication
+	Lag        int64  `json:"lag"`        // largest replica lag, in log entries
 
 	Nodes []NodeSummary `json:"nodes"`
 }
@@ -71,9 +71,9 @@ type NodeSummary struct {
 
 	Leaders     int    `json:"leaders"`
 	Replicas    int    `json:"replicas"`
-	Keys        uint64 `json:"keys"`  // in all its copies
-	Bytes       uint64 `json:"bytes"` // of keys and values in them
-	Lag         int64  `json:"lag"`   // log entries that its furthest copy lacks
+	Keys        uint64 `json:"keys"`  // across all its replicas
+	Bytes       uint64 `json:"bytes"` // key and value bytes across all its replicas
+	Lag         int64  `json:"lag"`   // largest lag of its replicas, in log entries
 	LogBytes    uint64 `json:"logBytes"`
 	DiskFree    uint64 `json:"diskFree"`
 	DiskTotal   uint64 `json:"diskTotal"`
@@ -81,7 +81,7 @@ type NodeSummary struct {
 	MemoryLimit uint64 `json:"memoryLimit,omitempty"`
 }
 
-// Summarize works the figures out.
+// Summarize computes the summary of o.
 func (o *Observation) Summarize() *Summary {
 	s := &Summary{
 		Cluster: o.Name, ClusterID: o.ClusterID(), NodesWanted: o.Wanted.Nodes,
@@ -129,7 +129,7 @@ func (s *Summary) add(p *Partition) {
 	}
 }
 
-// Good is how many voters of the partition answer with a copy in order.
+// HealthyReplicas returns the number of voters that are responding and neither quarantined nor receiving a snapshot.
 func (p *Partition) Good() (n int) {
 	for _, c := range p.Copies {
 		if c.Answers && !c.Learner && !c.Catching && c.Refused == "" {
@@ -160,7 +160,7 @@ func summarizeNode(n *Node) NodeSummary {
 	return s
 }
 
-// State is one word for people.
+// State returns the node's state for display.
 func (n *Node) State() string {
 	switch {
 	case !n.Up():
@@ -174,8 +174,7 @@ func (n *Node) State() string {
 	}
 }
 
-// Problem is what is wrong with the node, in a sentence; empty if nothing is known
-// to be.
+// Problem describes what is wrong with the node, or returns "" if no problem is known.
 func (n *Node) Problem() string {
 	switch {
 	case n.Err != nil:

@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// Port is one of the things that a node serves.
+// Port identifies one of a node's listeners.
 type Port string
 
 // The ports of a node.
@@ -21,41 +21,39 @@ const (
 	Metrics     Port = "metrics" // metrics and health
 )
 
-// ErrUnreachable means that nothing can be said about the cluster: it does not run,
-// or the way to it is closed.
+// ErrUnreachable means that the cluster is not running or cannot be contacted.
 var ErrUnreachable = errors.New("the cluster cannot be reached")
 
-// ErrRefused means that a wish cannot be granted, and nothing was changed.
+// ErrRefused means that a request was rejected and nothing was changed.
 var ErrRefused = errors.New("refused")
 
-// Target is a cluster. Its methods are safe for concurrent use. The changing ones
-// return when the wish is recorded; Observe tells how far it is.
+// Target is a cluster. Its methods are safe for concurrent use. Mutating methods return as soon as the request is
+// recorded; use Observe to follow its progress.
 type Target interface {
-	// String names the cluster for people: "the cluster in data".
+	// String returns a display name, such as "the cluster in data".
 	String() string
-	// Observe asks everybody. A node that does not answer is in the result, with
-	// the reason; the error is ErrUnreachable if there is nothing to look at.
+	// Observe collects the current state of the cluster. Nodes that do not respond are included with their error.
+	// Observe returns ErrUnreachable if the cluster cannot be contacted at all.
 	Observe(ctx context.Context) (*Observation, error)
-	// Address returns where a node's port can be reached from here, as host:port.
+	// Address returns a host:port at which a node's port is reachable from this machine.
 	Address(ctx context.Context, node string, port Port) (string, error)
-	// Login returns the login that belongs to the cluster and lies where only its owner
-	// finds it; the zero Login if there is none.
+	// Login returns the credentials stored for the cluster's owner, or the zero Login if there are none.
 	Login(ctx context.Context) (respclient.Login, error)
 	// NewClient returns a client for a node's peer port, at an address that Address returned.
 	NewClient(address string) *rpc.Client
-	// Backups returns what is known and can be done about the cluster's backups.
+	// Backups returns the interface for managing the cluster's backups.
 	Backups() cluster.BackupAdmin
-	// AddNode asks for one node more. Where names are not free to choose, or port
-	// cannot be given (0 leaves it open), the error says so.
+	// AddNode requests an additional node. It returns an error if the target does not allow choosing the given name or
+	// port.
 	AddNode(ctx context.Context, n NewNode) error
-	// RemoveNode asks for the node's data to move away, and the node to go then.
+	// RemoveNode requests that the node be drained and then removed.
 	RemoveNode(ctx context.Context, name string) error
 	SetReplicationFactor(ctx context.Context, n int) error
-	// Rebalance asks the coordinator to look now.
+	// Rebalance asks the coordinator to reconcile now.
 	Rebalance(ctx context.Context) error
-	// NextName is what the next node would be called.
+	// NextName returns the name that the next node would get.
 	NextName(o *Observation) string
-	// LastToGo is which node would go if there were one less; "" if none can.
+	// NextToRemove returns the node that scaling in by one would remove, or "" if there is none.
 	LastToGo(o *Observation) string
 	Close() error
 }
@@ -63,15 +61,15 @@ type Target interface {
 // NewNode describes a node to be added.
 type NewNode struct {
 	Name string
-	Zone string // empty leaves it open
-	// Port is the first of the node's ports, in a local cluster; 0 leaves it open.
+	Zone string // optional
+	// Port is the node's first port in a local cluster. 0 selects the default.
 	Port int
-	// Address is the peer address (host:port) of a node that runs already, for a
-	// coordinator that does not start its nodes itself; empty otherwise.
+	// Address is the peer address (host:port) of a node that is already running. It is set only if the coordinator does
+	// not start nodes itself.
 	Address string
 }
 
-// Admin asks a node about itself and its keys.
+// Admin is the read-only part of a node's admin service.
 type Admin interface {
 	cluster.KeyInspector
 	cluster.HeatInspector
@@ -79,7 +77,7 @@ type Admin interface {
 	UsersStatus(ctx context.Context) (*cluster.UsersStatus, error)
 }
 
-// AdminOf returns the admin service of a node. The returned function gives it free.
+// AdminOf returns a client for a node's admin service and a function that closes it.
 func AdminOf(ctx context.Context, t Target, node string) (Admin, func(), error) {
 	address, err := t.Address(ctx, node, Peer)
 	if err != nil {
@@ -89,8 +87,7 @@ func AdminOf(ctx context.Context, t Target, node string) (Admin, func(), error) 
 	return client, client.Close, nil
 }
 
-// Users returns who may use the cluster, as the first node says that answers; nil if none does,
-// or none knows users.
+// Users returns the access control status from the first node that provides it, or nil if none does.
 func Users(ctx context.Context, t Target, o *Observation) *cluster.UsersStatus {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()

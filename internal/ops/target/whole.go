@@ -10,11 +10,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// Lacking says in a sentence why not every partition has all its copies in order;
-// empty if every one has. The copies on the node except do not matter: it is for
-// whoever wants to take that node away.
+// DegradedReason explains why some partitions are not fully replicated, or returns "" if all are. It ignores the
+// replicas on the node named except, so that callers can check whether that node is safe to remove.
 func (o *Observation) Lacking(except string) string {
-	lacks := map[string]int{} // partitions, by what is wrong with them
+	lacks := map[string]int{} // number of partitions per problem
 	for _, p := range o.Partitions() {
 		if why := o.lack(&p, except); why != "" {
 			lacks[why]++
@@ -23,7 +22,7 @@ func (o *Observation) Lacking(except string) string {
 	if len(lacks) == 0 {
 		return ""
 	}
-	// What most partitions suffer from explains the most.
+	// Report the problem that affects the most partitions.
 	worst := slices.MaxFunc(slices.Sorted(maps.Keys(lacks)), func(a, b string) int { return cmp.Compare(lacks[a], lacks[b]) })
 	if lacks[worst] == 1 {
 		return "1 partition is degraded: " + worst
@@ -33,8 +32,7 @@ func (o *Observation) Lacking(except string) string {
 
 const nobodyLeads = "no leader"
 
-// lack is the first thing that is wrong with a partition: nobodyLeads only if nothing
-// else is.
+// partitionProblem returns the first problem of p, or "". It returns reasonNoLeader only if there is no other problem.
 func (o *Observation) lack(p *Partition, except string) string {
 	voters := 0
 	for _, c := range p.Copies {
@@ -62,7 +60,7 @@ func (o *Observation) lack(p *Partition, except string) string {
 	return ""
 }
 
-// absence says why a node's copies do not answer.
+// missingReason explains why a node's replicas are not responding.
 func (o *Observation) absence(node string) string {
 	switch n := o.Node(node); {
 	case n == nil:
@@ -75,10 +73,9 @@ func (o *Observation) absence(node string) string {
 	return "that node is down"
 }
 
-// Beside returns how many copies the worst off of the node's partitions has on other
-// nodes; what it holds is lost with the node if that is 0, and cannot be written
-// without it if that is 1. A node without copies is not needed at all: the result is
-// then the replication factor.
+// MinOtherReplicas returns the smallest number of voters on other nodes among the partitions that node holds. If it is
+// 0, losing the node loses data; if it is 1, writes block without the node. For a node without replicas, it returns the
+// replication factor.
 func (o *Observation) Beside(node string) int {
 	fewest := o.ReplicationFactor()
 	for _, p := range o.Partitions() {
@@ -90,8 +87,7 @@ func (o *Observation) Beside(node string) int {
 	return fewest
 }
 
-// IDOf returns the ID of the node of that name, by its own word or else by the record;
-// empty if nobody knows it.
+// IDOf returns the ID of the named node from its status or else from the record, or "" if it is unknown.
 func (o *Observation) IDOf(node string) cluster.NodeID {
 	if n := o.Node(node); n != nil && n.Status != nil {
 		return n.Status.Node

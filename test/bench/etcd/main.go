@@ -1,6 +1,6 @@
-// Command etcd measures etcd for test/bench, with the clients, the schedule and the
-// histograms that measure ringkv. It is a module of its own, so that nobody who uses
-// ringkv gets etcd's client. It reads a bench.Order and writes a bench.Result.
+// Command etcd is the etcd load generator for test/bench. It uses the same clients, schedule and histograms as the
+// ringkv load, reads a bench.Order and writes a bench.Result. It is a separate module so that ringkv does not depend on
+// etcd's client.
 package main
 
 import (
@@ -18,8 +18,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/bench"
 )
 
-// perClient is how many connections of a measurement share one gRPC connection:
-// with one each, etcd and its client spend much of their time on connections.
+// perClient is the number of benchmark connections that share one gRPC connection. With one each, connection overhead
+// would dominate in etcd and its client.
 const perClient = 10
 
 func main() {
@@ -32,10 +32,10 @@ func main() {
 	}
 }
 
-// clients hands out connections to etcd's members.
+// clients is a pool of connections to etcd members.
 type clients struct {
 	mu   sync.Mutex
-	free map[string]*client // with room for more; by address; guarded by mu
+	free map[string]*client // clients with spare capacity, by address; guarded by mu
 }
 
 // client is one gRPC connection.
@@ -61,16 +61,16 @@ func (c *clients) dial(_ context.Context, address string) (bench.Connection, err
 	return &connection{clients: c, client: shared, ctx: ctx, cancel: cancel}, nil
 }
 
-// connection is what one of the measurement's connections has of a client.
+// connection is one benchmark connection, multiplexed over a shared client.
 type connection struct {
 	clients *clients
 	client  *client
-	ctx     context.Context // ends with Close
+	ctx     context.Context // canceled by Close
 	cancel  context.CancelFunc
 	closing sync.Once
 }
 
-// Exchange executes the commands one after the other: etcd has no pipelines.
+// Exchange executes the commands sequentially, because etcd has no pipelining.
 func (c *connection) Exchange(deadline time.Time, commands []bench.Command, answered func(int, bool)) error {
 	ctx, cancel := context.WithDeadline(c.ctx, deadline)
 	defer cancel()
@@ -93,7 +93,7 @@ func (c *connection) execute(ctx context.Context, command *bench.Command) (missi
 	return err == nil && len(got.Kvs) == 0, err
 }
 
-// Close gives the client back, and closes it with the last that used it.
+// Close releases the client, and closes it if this was its last user.
 func (c *connection) Close() (err error) {
 	c.closing.Do(func() {
 		c.cancel()

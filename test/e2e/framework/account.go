@@ -14,38 +14,38 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/load"
 )
 
-// Account is what one scenario did to the load.
+// ScenarioResult records the effect of one scenario on the load.
 type Account struct {
 	Scenario string
 	Took     time.Duration
 	Phase    load.PhaseStats
-	Limit    Budget // of the longest pause
+	Limit    Budget // limit on the longest pause
 	Verified load.Verification
-	// Wrong answers and late writes seen on the way, during this scenario.
+	// Wrong and Late count the incorrect replies and late writes seen during the scenario.
 	Wrong, Late uint64
-	// Moved copies of partitions; -1 when not all leaders could be asked.
+	// Moved is the number of replicas moved, or -1 if some leader could not be queried.
 	Moved int
-	// Stall is the longest time for which the machine itself stood still.
+	// Stall is the longest stall of the host machine.
 	Stall time.Duration
-	// Complete is false when the scenario failed before its account was taken.
+	// Complete is false if the scenario failed before its results were collected.
 	Complete bool
 }
 
-// Ledger collects the accounts of a run. It is safe for concurrent use.
+// Recorder collects the scenario results of a run. It is safe for concurrent use.
 type Ledger struct {
 	mu       sync.Mutex
 	accounts []Account
 }
 
-// UnderLoad runs a scenario and takes its account: every acknowledged write is
-// there, no answer was wrong, and no operation took longer than the limit.
+// UnderLoad runs a scenario and records its result. It asserts that no acknowledged write was lost, no reply was
+// incorrect, and no operation exceeded the limit.
 func (b *Ledger) UnderLoad(ctx context.Context, d *Demo, name string, limit Budget, scenario func()) {
 	ginkgo.GinkgoHelper()
 	a := Account{Scenario: name, Limit: limit, Moved: -1}
 	began := time.Now()
 	stalls, err := StartStalls(d.env.Artifacts)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
-	defer func() { // also when the scenario fails: the row then says so
+	defer func() { // record failed scenarios too
 		a.Took = time.Since(began)
 		a.Stall = stalls.Stop()
 		b.add(a)
@@ -57,7 +57,7 @@ func (b *Ledger) UnderLoad(ctx context.Context, d *Demo, name string, limit Budg
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	gomega.Expect(d.Load.Phase(ctx, name)).To(gomega.Succeed())
 	scenario()
-	// Reading everything back stops the workers for a while: that is another phase.
+	// Verification pauses the workers, so it gets its own phase.
 	gomega.Expect(d.Load.Phase(ctx, "verification")).To(gomega.Succeed())
 	a.Stall = stalls.Stop()
 	a.Verified, err = d.Load.Verify(ctx)
@@ -100,7 +100,7 @@ func (b *Ledger) add(a Account) {
 	b.accounts = append(b.accounts, a)
 }
 
-// Print writes the accounts as a table.
+// Print writes the results as a table.
 func (b *Ledger) Print(w io.Writer) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -15,8 +15,8 @@ import (
 
 var unfitForFiles = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
 
-// Collect writes what tells about a failure into a folder of its own below
-// Artifacts, and returns the folder. What cannot be had is told in its file.
+// Collect writes failure diagnostics to a subdirectory of Artifacts and returns its path. If an item cannot be fetched,
+// its file contains the error instead.
 func (e *Environment) Collect(ctx context.Context, name string, demo *Demo) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -39,7 +39,7 @@ func (e *Environment) Collect(ctx context.Context, name string, demo *Demo) (str
 	return folder, c.err
 }
 
-// collection keeps the first error; the rest is collected all the same.
+// collector writes diagnostic files. It keeps the first error and continues.
 type collection struct {
 	folder string
 	err    error
@@ -59,7 +59,7 @@ func (c *collection) command(ctx context.Context, e *Environment, file string, a
 	c.write(file, []byte(out))
 }
 
-// logs of every container, and of its run before that if it was restarted.
+// logs saves the log of every container, and the previous log of those that restarted.
 func (c *collection) logs(ctx context.Context, e *Environment, namespace string) {
 	var pods corev1.PodList
 	if err := e.Client.List(ctx, &pods, client.InNamespace(namespace)); err != nil {
@@ -76,7 +76,7 @@ func (c *collection) logs(ctx context.Context, e *Environment, namespace string)
 	}
 }
 
-// nodes writes what each node says of itself, and what the load has seen.
+// nodes saves the status of each node and the load's statistics.
 func (c *collection) nodes(ctx context.Context, d *Demo) {
 	view, err := d.Look(ctx)
 	if err != nil {

@@ -8,29 +8,27 @@ import (
 	"github.com/onsi/gomega"
 )
 
-// Budget names what is waited for and how long it may take.
+// Budget describes an awaited condition and its time limit.
 type Budget struct {
 	What  string
 	Limit time.Duration
-	// Poll is the time between two looks; 0 means half a second.
+	// Poll is the polling interval; 0 means 500ms.
 	Poll time.Duration
 }
 
-// What a user is promised. These do not grow with a slow machine.
+// Guarantees to users. These must not be relaxed for a slow machine.
 var (
-	// FirstAvailable is from `kubectl apply` of a new KVCluster to Available.
+	// FirstAvailable bounds the time from `kubectl apply` of a new KVCluster until it is Available.
 	FirstAvailable = Budget{What: "a new KVCluster is Available", Limit: 60 * time.Second}
-	// Pause is the longest that any one read or write may take, retries included,
-	// while a single thing fails or data moves.
+	// MaxPause bounds any single read or write, including retries, during a single failure or a rebalance.
 	Pause = Budget{What: "no operation takes longer", Limit: 2 * time.Second}
-	// Quiet is how long a converged cluster is watched for API writes.
+	// IdleWindow is how long a converged cluster is watched for API writes.
 	Quiet = Budget{What: "a converged cluster causes no API writes", Limit: 60 * time.Second}
-	// OperatorAway is how long the operator is gone while a node restarts.
+	// OperatorOutage is how long the operator stays down while a node restarts.
 	OperatorAway = Budget{What: "the data path works without the operator", Limit: 60 * time.Second}
 )
 
-// What the rest may take, on a machine of two cores that runs all four
-// Kubernetes nodes.
+// Timeouts for everything else, sized for a two-core machine that runs all four Kubernetes nodes.
 var (
 	OperatorInstalled = Budget{What: "helm has installed the operator", Limit: 2 * time.Minute}
 	OperatorLeads     = Budget{What: "a manager leads", Limit: 60 * time.Second}
@@ -56,8 +54,7 @@ var (
 	Settled           = Budget{What: "the cluster is at rest: status unchanged for a while", Limit: 2 * time.Minute}
 )
 
-// NoLimit is the pause of a scenario in which everything stops: what counts is
-// that nothing is lost.
+// NoLimit is the pause budget of scenarios that stop the whole cluster. They only check that no data is lost.
 var NoLimit = Budget{What: "nothing is lost, however long it takes"}
 
 func (b Budget) poll() time.Duration {
@@ -67,13 +64,13 @@ func (b Budget) poll() time.Duration {
 	return b.Poll
 }
 
-// Within waits until check passes and fails the spec when it does not in time.
+// Within polls until check passes, and fails the spec if the budget expires first.
 func Within(ctx context.Context, b Budget, check func(g gomega.Gomega)) {
 	ginkgo.GinkgoHelper()
 	gomega.Eventually(ctx, check).WithTimeout(b.Limit).WithPolling(b.poll()).Should(gomega.Succeed(), "within %s: %s", b.Limit, b.What)
 }
 
-// Throughout fails the spec when check fails once before the budget is over.
+// Throughout polls for the duration of the budget, and fails the spec if check ever fails.
 func Throughout(ctx context.Context, b Budget, check func(g gomega.Gomega)) {
 	ginkgo.GinkgoHelper()
 	gomega.Consistently(ctx, check).WithTimeout(b.Limit).WithPolling(b.poll()).Should(gomega.Succeed(), "for %s: %s", b.Limit, b.What)

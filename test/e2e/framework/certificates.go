@@ -13,7 +13,8 @@ import (
 	"github.com/onsi/gomega"
 )
 
-// serverCertificate returns, in PEM, a new certificate authority of that name, and a certificate for a host that it has signed.
+// serverCertificate creates a CA with the given name and a certificate for host signed by it. All results are
+// PEM-encoded.
 func serverCertificate(issuer pkix.Name, host string) (authority, certificate, key string) {
 	must := func(der []byte, err error) []byte {
 		gomega.Expect(err).NotTo(gomega.HaveOccurred())

@@ -11,24 +11,22 @@ import (
 	"github.com/onsi/ginkgo/v2"
 )
 
-// Kubectl runs kubectl and returns what it printed on both outputs. The error
-// repeats it.
+// Kubectl runs kubectl and returns its combined output, which is also included in any error.
 func (e *Environment) Kubectl(ctx context.Context, args ...string) (string, error) {
 	return e.run(ctx, e.kubectl, args...)
 }
 
-// Helm runs helm as Kubectl runs kubectl.
+// Helm is like Kubectl, but runs helm.
 func (e *Environment) Helm(ctx context.Context, args ...string) (string, error) {
 	return e.run(ctx, e.helm, args...)
 }
 
-// Kvctl runs the kvctl that `make build` made with the image, as Kubectl runs kubectl.
+// Kvctl is like Kubectl, but runs the kvctl binary that `make build` built along with the image.
 func (e *Environment) Kvctl(ctx context.Context, args ...string) (string, error) {
 	return e.run(ctx, filepath.Join(e.Root, "bin", "kvctl"), args...)
 }
 
-// OnNode runs a command inside the container that is a Kubernetes node, when that is not
-// paused.
+// OnNode runs a command in the container of a Kubernetes node. It blocks while the node is paused.
 func (e *Environment) OnNode(ctx context.Context, node string, command ...string) (string, error) {
 	frozen := e.frozen(node)
 	frozen.RLock()
@@ -48,7 +46,7 @@ func (e *Environment) run(ctx context.Context, program string, args ...string) (
 	return text, nil
 }
 
-// Say prints a step of a scenario, with its time in ginkgo's report.
+// Step logs a scenario step, with a timestamp, in the Ginkgo report.
 func Say(format string, args ...any) {
 	ginkgo.GinkgoHelper()
 	ginkgo.By(fmt.Sprintf(format, args...))

@@ -17,24 +17,23 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// Demo is the KVCluster under test.
+// Cluster is the KVCluster under test.
 type Demo struct {
 	env  *Environment
 	Name string
-	// Load runs for as long as the KVCluster does; nil before StartLoad.
+	// Load is the load running against the cluster; nil before StartLoad.
 	Load  *Load
 	ports peerPorts
 }
 
-// NewDemo names the KVCluster; Apply makes it.
+// NewCluster returns a handle for the named KVCluster. Call Apply to create it.
 func NewDemo(env *Environment, name string) *Demo { return &Demo{env: env, Name: name} }
 
-// Key is its namespace and name.
+// Key returns the cluster's namespace and name.
 func (d *Demo) Key() client.ObjectKey { return client.ObjectKey{Namespace: Namespace, Name: d.Name} }
 
-// Apply makes the KVCluster with 3 nodes and replication factor 3, and everything
-// else as a user gets it who names nothing; 0 partitions means the default. Edits
-// change that.
+// Apply creates the KVCluster with 3 nodes, replication factor 3 and otherwise default settings, modified by edits. If
+// partitions is 0, the default is used.
 func (d *Demo) Apply(ctx context.Context, partitions int32, edits ...func(*v1alpha1.KVClusterSpec)) {
 	c := &v1alpha1.KVCluster{
 		ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: d.Name},
@@ -59,14 +58,14 @@ func (d *Demo) Get(ctx context.Context) (*v1alpha1.KVCluster, error) {
 	return c, d.env.Client.Get(ctx, d.Key(), c)
 }
 
-// Current is Get for when it must be there.
+// MustGet is like Get, but fails the spec on error.
 func (d *Demo) Current(ctx context.Context) *v1alpha1.KVCluster {
 	c, err := d.Get(ctx)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	return c
 }
 
-// Change edits the spec. The error is the API server's.
+// UpdateSpec patches the spec and returns the API server's error, if any.
 func (d *Demo) Change(ctx context.Context, edit func(*v1alpha1.KVClusterSpec)) error {
 	c, err := d.Get(ctx)
 	if err != nil {
@@ -77,19 +76,19 @@ func (d *Demo) Change(ctx context.Context, edit func(*v1alpha1.KVClusterSpec)) e
 	return d.env.Client.Patch(ctx, c, patch)
 }
 
-// Scale is `kubectl scale`, and returns what it printed.
+// Scale runs `kubectl scale` and returns its output.
 func (d *Demo) Scale(ctx context.Context, nodes int) (string, error) {
 	return d.env.Kubectl(ctx, "--namespace", Namespace, "scale", "kvcluster/"+d.Name, "--replicas="+strconv.Itoa(nodes))
 }
 
-// MustScale is Scale for when it must be accepted.
+// MustScale is like Scale, but fails the spec on error.
 func (d *Demo) MustScale(ctx context.Context, nodes int) {
 	Say("kubectl scale kvcluster/%s --replicas=%d", d.Name, nodes)
 	_, err := d.Scale(ctx, nodes)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 }
 
-// WaitAvailable waits for the condition Available.
+// WaitAvailable waits for the Available condition.
 func (d *Demo) WaitAvailable(ctx context.Context, b Budget) {
 	Within(ctx, b, func(g gomega.Gomega) {
 		c, err := d.Get(ctx)
@@ -98,9 +97,8 @@ func (d *Demo) WaitAvailable(ctx context.Context, b Budget) {
 	})
 }
 
-// WaitRebalanced waits until the KVCluster is what its spec says, in every place
-// where that can be seen: the conditions for this generation, the members, the
-// StatefulSet and its pods.
+// WaitRebalanced waits until the conditions of the current generation, the members, the StatefulSet and its pods all
+// match the spec.
 func (d *Demo) WaitRebalanced(ctx context.Context, b Budget) {
 	Within(ctx, b, func(g gomega.Gomega) {
 		c, err := d.Get(ctx)
@@ -130,7 +128,7 @@ func (d *Demo) WaitRebalanced(ctx context.Context, b Budget) {
 	})
 }
 
-// WaitReason waits until a condition is True for that reason, and returns its message.
+// WaitReason waits until a condition is True with the given reason, and returns its message.
 func (d *Demo) WaitReason(ctx context.Context, b Budget, kind, reason string) (message string) {
 	Within(ctx, b, func(g gomega.Gomega) {
 		c := d.Current(ctx)
@@ -154,12 +152,12 @@ func (d *Demo) StatefulSet(ctx context.Context) (*appsv1.StatefulSet, error) {
 	return s, d.env.Client.Get(ctx, d.Key(), s)
 }
 
-// labels select everything that belongs to the KVCluster.
+// labels returns the selector for all objects of the KVCluster.
 func (d *Demo) labels() client.MatchingLabels {
 	return client.MatchingLabels{"app.kubernetes.io/name": "ringkv", "app.kubernetes.io/instance": d.Name}
 }
 
-// Pods are those of the nodes, those that are ending included.
+// Pods returns the node pods, including terminating ones.
 func (d *Demo) Pods(ctx context.Context) ([]corev1.Pod, error) {
 	var list corev1.PodList
 	err := d.env.Client.List(ctx, &list, client.InNamespace(Namespace), d.labels())
@@ -172,10 +170,10 @@ func (d *Demo) Pod(ctx context.Context, name string) (*corev1.Pod, error) {
 	return p, d.env.Client.Get(ctx, client.ObjectKey{Namespace: Namespace, Name: name}, p)
 }
 
-// PodName is the pod with that ordinal.
+// PodName returns the name of the pod with the given ordinal.
 func (d *Demo) PodName(ordinal int) string { return fmt.Sprintf("%s-%d", d.Name, ordinal) }
 
-// Claims are the volume claims of the nodes, by the name of the pod.
+// Claims returns the nodes' volume claims, keyed by pod name.
 func (d *Demo) Claims(ctx context.Context) (map[string]*corev1.PersistentVolumeClaim, error) {
 	var list corev1.PersistentVolumeClaimList
 	if err := d.env.Client.List(ctx, &list, client.InNamespace(Namespace), d.labels()); err != nil {
@@ -188,8 +186,7 @@ func (d *Demo) Claims(ctx context.Context) (map[string]*corev1.PersistentVolumeC
 	return claims, nil
 }
 
-// Delete deletes the KVCluster and waits until it is gone; it being gone already
-// is fine.
+// Delete deletes the KVCluster, if it exists, and waits until it and its pods are gone.
 func (d *Demo) Delete(ctx context.Context, options ...client.DeleteOption) {
 	c := &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: d.Name}}
 	gomega.Expect(client.IgnoreNotFound(d.env.Client.Delete(ctx, c, options...))).To(gomega.Succeed())

@@ -17,14 +17,14 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// Diary notes how a KVCluster changes.
+// ChangeLog records the changes to a KVCluster.
 type Diary struct {
 	stop    context.CancelFunc
 	done    sync.WaitGroup
-	entries []string // read after done
+	entries []string // read only after done.Wait
 }
 
-// StartDiary notes every change until Stop.
+// RecordChanges records every change to the KVCluster until Stop is called.
 func (d *Demo) StartDiary(ctx context.Context) *Diary {
 	ctx, stop := context.WithCancel(ctx)
 	diary := &Diary{stop: stop}
@@ -55,14 +55,14 @@ func (d *Demo) StartDiary(ctx context.Context) *Diary {
 	return diary
 }
 
-// Stop ends the diary and returns its entries.
+// Stop stops recording and returns the entries.
 func (d *Diary) Stop() []string {
 	d.stop()
 	d.done.Wait()
 	return d.entries
 }
 
-// difference lists the lines of YAML that went and that came.
+// diffYAML lists the YAML lines that were removed and added.
 func difference(before, after *v1alpha1.KVCluster) string {
 	lines := func(c *v1alpha1.KVCluster) []string {
 		c = c.DeepCopy()

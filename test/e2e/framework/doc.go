@@ -1,9 +1,7 @@
-// Package framework is what the end-to-end suite is written with: the machine it
-// runs on (Environment), the operator and its helm release, the KVCluster under
-// test (Demo) and its nodes, the checking load and its accounts, and a witness
-// that watches the promises which must hold at every moment, not only at the end.
+// Package framework provides the building blocks of the end-to-end suite: the test environment ([Environment]), the
+// operator and its Helm release, the KVCluster under test ([Cluster]), a verifying load and its results ([Recorder]),
+// and a monitor for invariants that must hold throughout a scenario ([InvariantMonitor]).
 //
-// Its functions fail the running spec themselves (gomega) when something that a
-// scenario takes for granted does not hold; those that return an error leave the
-// judgement to the caller.
+// Functions that return an error leave the assertion to the caller. The others use Gomega to fail the running spec if a
+// precondition of the scenario does not hold.
 package framework

@@ -15,15 +15,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// Entrances are how a program beside Kubernetes reaches a KVCluster and each of its
-// nodes: ports of the control plane, which no scenario touches.
+// NodePorts holds the addresses at which a client outside Kubernetes reaches a KVCluster and each of its nodes. They
+// are ports on the control plane node, which no scenario disrupts.
 type Entrances struct {
 	service localcluster.Addresses
 	pods    []localcluster.Addresses // by ordinal
 }
 
-// Open makes the entrances of a KVCluster whose Service is of the type NodePort, for as
-// many pods, whether they are there yet or not.
+// ExposeNodePorts creates a NodePort Service for each of the given number of pods, which need not exist yet. The
+// KVCluster's own Service must be of type NodePort.
 func (d *Demo) Open(ctx context.Context, pods int) *Entrances {
 	var controls corev1.NodeList
 	gomega.Expect(d.env.Client.List(ctx, &controls, client.HasLabels{"node-role.kubernetes.io/control-plane"})).To(gomega.Succeed())
@@ -44,7 +44,7 @@ func (d *Demo) Open(ctx context.Context, pods int) *Entrances {
 	gomega.Expect(d.env.Client.Get(ctx, d.Key(), service)).To(gomega.Succeed())
 	e := &Entrances{service: at(service)}
 	for n := range pods {
-		// Who was sent to a pod reaches it as in Kubernetes itself: whether it is ready or not.
+		// As inside Kubernetes, a redirected client reaches the pod even if it is not ready.
 		s := &corev1.Service{
 			ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: d.PodName(n) + "-outside"},
 			Spec: corev1.ServiceSpec{
@@ -61,13 +61,13 @@ func (d *Demo) Open(ctx context.Context, pods int) *Entrances {
 	return e
 }
 
-// Addresses are those of the Service and of the first pods.
+// Addresses returns the addresses of the Service, followed by those of the given number of pods.
 func (e *Entrances) Addresses(pods int) []localcluster.Addresses {
 	return append([]localcluster.Addresses{e.service}, e.pods[:pods]...)
 }
 
-// Reach returns the entrance that leads to the address that a node announces to clients
-// of Redis Cluster, or "" if there is none.
+// Resolve maps the address that a node announces to Redis Cluster clients to its external address, or "" if it has
+// none.
 func (e *Entrances) Reach(announced string) string {
 	pod, _, _ := strings.Cut(announced, ".")
 	n, err := strconv.Atoi(pod[strings.LastIndex(pod, "-")+1:])

@@ -16,33 +16,32 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// The namespaces that the suite uses. They are made and deleted by it.
+// The namespaces that the suite creates, uses and deletes.
 const (
 	OperatorNamespace = "ringkv-system"
 	Namespace         = "ringkv-e2e"
 )
 
-// Environment is the Kubernetes cluster under test and the programs that the
-// suite runs, as `make e2e` hands them over.
+// Environment describes the Kubernetes cluster under test and the tools that the suite runs, as configured by `make
+// e2e`.
 type Environment struct {
 	// Client reads and writes without a cache.
 	Client client.WithWatch
 	// Clientset is for logs and for the API server's proxy.
 	Clientset kubernetes.Interface
-	// Image is the image with kvnode, manager and kvctl, as repository:tag, which
-	// all Kubernetes nodes have.
+	// Image is the repository:tag of the image with kvnode, manager and kvctl. It is present on every Kubernetes node.
 	Image string
-	// PreviousImage is the same with an earlier kvnode, or empty.
+	// PreviousImage is like Image, but has an earlier kvnode. It may be empty.
 	PreviousImage string
 	// S3Image is the image of an S3-compatible store: see test/e2e/s3.
 	S3Image string
-	// Root is the folder of the project, Artifacts the folder for what is collected.
+	// Root is the repository root, and Artifacts the directory for diagnostics and reports.
 	Root, Artifacts string
 
 	kubeconfig, kubectl, helm, docker string
 	config                            *rest.Config
 
-	paused sync.Map // by Kubernetes node: a lock that whoever pauses it holds
+	paused sync.Map // Kubernetes node name to *sync.RWMutex; see pauseLock
 }
 
 // NewEnvironment reads KUBECONFIG, RINGKV_IMAGE, RINGKV_PREVIOUS_IMAGE, RINGKV_S3_IMAGE, HELM,
@@ -61,7 +60,7 @@ func NewEnvironment() (*Environment, error) {
 	if e.kubeconfig == "" || e.Image == "" {
 		return nil, fmt.Errorf("KUBECONFIG is %q and RINGKV_IMAGE is %q: both are needed; `make e2e` sets them", e.kubeconfig, e.Image)
 	}
-	here, err := os.Getwd() // go test runs in the folder of the package
+	here, err := os.Getwd() // go test runs in the package directory
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +71,7 @@ func NewEnvironment() (*Environment, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", e.kubeconfig, err)
 	}
-	// The suite asks a lot; being slowed down would look like a slow product.
+	// The suite makes many requests, and client-side throttling would look like a slow product.
 	config.QPS, config.Burst = 200, 400
 	e.config = config
 	scheme := runtime.NewScheme()

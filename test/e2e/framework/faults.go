@@ -11,8 +11,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Signal sends a signal, such as SIGKILL, to the only container of a pod, from outside:
-// our images have no shell.
+// Signal sends a signal, such as SIGKILL, to the only container of a pod. It goes through containerd because the images
+// have no shell.
 func (e *Environment) Signal(ctx context.Context, pod *corev1.Pod, signal string) error {
 	if len(pod.Status.ContainerStatuses) != 1 {
 		return fmt.Errorf("pod %s reports %d containers: want 1", pod.Name, len(pod.Status.ContainerStatuses))
@@ -22,8 +22,8 @@ func (e *Environment) Signal(ctx context.Context, pod *corev1.Pod, signal string
 	return err
 }
 
-// StopContainer stops the process of a pod's only container until resume is called. It
-// may have been killed by then.
+// StopContainer suspends the process of a pod's only container until resume is called. It is not an error if the
+// process has been killed by then.
 func (e *Environment) StopContainer(ctx context.Context, pod *corev1.Pod) (resume func(context.Context) error, err error) {
 	return func(ctx context.Context) error {
 		if err := e.Signal(ctx, pod, "SIGCONT"); err != nil && !strings.Contains(err.Error(), "not found") {
@@ -33,8 +33,7 @@ func (e *Environment) StopContainer(ctx context.Context, pod *corev1.Pod) (resum
 	}, e.Signal(ctx, pod, "SIGSTOP")
 }
 
-// PauseWorker freezes the container that is a Kubernetes node, with all that runs in it,
-// until resume is called.
+// PauseWorker freezes the container of a Kubernetes node, and everything in it, until resume is called.
 func (e *Environment) PauseWorker(ctx context.Context, worker string) (resume func(context.Context) error, err error) {
 	frozen := e.frozen(worker)
 	frozen.Lock()
@@ -51,13 +50,13 @@ func (e *Environment) PauseWorker(ctx context.Context, worker string) (resume fu
 	}, nil
 }
 
-// frozen is held for writing while a Kubernetes node is paused: nothing can be run there.
+// pauseLock returns the lock that is write-locked while a Kubernetes node is paused and cannot run commands.
 func (e *Environment) frozen(node string) *sync.RWMutex {
 	lock, _ := e.paused.LoadOrStore(node, &sync.RWMutex{})
 	return lock.(*sync.RWMutex)
 }
 
-// StopKubelet stops the kubelet of a Kubernetes node until start is called. Its pods go on.
+// StopKubelet stops the kubelet of a Kubernetes node until start is called. Its pods keep running.
 func (e *Environment) StopKubelet(ctx context.Context, worker string) (start func(context.Context) error, err error) {
 	_, err = e.OnNode(ctx, worker, "systemctl", "stop", "kubelet")
 	return func(ctx context.Context) error {
@@ -66,11 +65,10 @@ func (e *Environment) StopKubelet(ctx context.Context, worker string) (start fun
 	}, err
 }
 
-// cuts is the chain of packet filters of a Kubernetes node that Deafen fills.
+// dropChain is the iptables chain to which DropTraffic adds its rules.
 const cuts = "RINGKV-CUTS"
 
-// Deafen makes the pods on one Kubernetes node hear nothing of those on another until
-// listen is called.
+// DropTraffic drops packets from pods on the Kubernetes node source to pods on worker, until restore is called.
 func (e *Environment) Deafen(ctx context.Context, worker, to string) (listen func(context.Context) error, err error) {
 	var node corev1.Node
 	if err := e.Client.Get(ctx, client.ObjectKey{Name: to}, &node); err != nil {
@@ -85,7 +83,7 @@ func (e *Environment) Deafen(ctx context.Context, worker, to string) (listen fun
 	}, err
 }
 
-// Mend ends what the functions above began in a run that was interrupted.
+// ClearFaults undoes the node-level faults left behind by an interrupted run.
 func (e *Environment) Mend(ctx context.Context) error {
 	workers, err := e.Workers(ctx)
 	if err != nil {

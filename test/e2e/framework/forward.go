@@ -13,8 +13,8 @@ import (
 
 var forwarding = regexp.MustCompile(`^Forwarding from (127\.0\.0\.1:\d+) ->`)
 
-// PortForward is `kubectl port-forward` to a port of something in the suite's
-// namespace. It returns the address on this side, and a function that ends it.
+// PortForward runs `kubectl port-forward` for a resource in the suite's namespace. It returns the local address and a
+// function that stops forwarding.
 func (e *Environment) PortForward(ctx context.Context, what string, port int) (string, func(), error) {
 	ctx, cancel := context.WithCancel(ctx)
 	cmd := exec.CommandContext(ctx, e.kubectl, "--namespace", Namespace, "port-forward", what, ":"+strconv.Itoa(port))
@@ -30,12 +30,12 @@ func (e *Environment) PortForward(ctx context.Context, what string, port int) (s
 	}
 	stop := func() {
 		cancel()
-		_ = cmd.Wait() // it was killed
+		_ = cmd.Wait() // fails because the process was killed
 	}
 	lines := bufio.NewScanner(out)
 	for lines.Scan() {
 		if match := forwarding.FindStringSubmatch(lines.Text()); match != nil {
-			go func() { _, _ = io.Copy(io.Discard, out) }() // it says a line for every connection
+			go func() { _, _ = io.Copy(io.Discard, out) }() // kubectl prints a line per connection
 			return match[1], stop, nil
 		}
 	}

@@ -17,8 +17,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/load"
 )
 
-// The load is small, so that a pause is the product's and not the machine's; it
-// touches every partition several times a second.
+// The load is light, so that pauses are caused by the product and not by the machine. It still touches every partition
+// several times a second.
 const (
 	loadKeys    = 2000
 	loadWorkers = 8
@@ -26,20 +26,20 @@ const (
 	controlPort = 8080
 )
 
-// Load is `kvctl load` in a pod, on the Service of a Demo.
+// Load is a pod that runs `kvctl load` against the Service of a Cluster.
 type Load struct {
 	env *Environment
 	pod string
 }
 
-// StartLoad starts the load on the Service of the KVCluster and waits until every
-// key is written. The pod runs on the control plane, which no scenario touches.
+// StartLoad starts the load against the KVCluster's Service and waits until every key is written. The pod runs on the
+// control plane, which no scenario disrupts.
 func (d *Demo) StartLoad(ctx context.Context) {
 	l := &Load{env: d.env, pod: d.Name + "-load"}
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: l.pod, Labels: map[string]string{"app.kubernetes.io/name": "ringkv-load"}},
 		Spec: corev1.PodSpec{
-			RestartPolicy:                 corev1.RestartPolicyNever, // what it knows of its writes ends with it
+			RestartPolicy:                 corev1.RestartPolicyNever, // a restart would lose its record of writes
 			AutomountServiceAccountToken:  ptr.To(false),
 			TerminationGracePeriodSeconds: ptr.To(int64(1)),
 			NodeSelector:                  map[string]string{"node-role.kubernetes.io/control-plane": ""},
@@ -55,24 +55,23 @@ func (d *Demo) StartLoad(ctx context.Context) {
 				Command:         []string{"/kvctl"},
 				Args: []string{
 					"load",
-					// With the dot at the end it is one question to the DNS and not four.
+					// The trailing dot avoids the DNS search list: one query instead of four.
 					fmt.Sprintf("--addresses=%s.%s.svc.cluster.local.:6379", d.Name, Namespace),
 					fmt.Sprintf("--keys=%d", loadKeys),
 					fmt.Sprintf("--workers=%d", loadWorkers),
 					fmt.Sprintf("--rate=%d", loadRate),
 					"--read-fraction=0.5",
 					"--value-bytes=128",
-					// A connection to an address that is gone gives no answer at all;
-					// whoever promises his users 2 s does not wait for it longer.
+					// A connection to a vanished address hangs, so the timeout must be below the 2s pause guarantee.
 					"--timeout=1s",
 					fmt.Sprintf("--control-port=%d", controlPort), "--control-bind=0.0.0.0",
 				},
-				// A cluster that asks nobody takes any password.
+				// A cluster without authentication accepts any password.
 				Env: []corev1.EnvVar{{Name: "RINGKV_PASSWORD", ValueFrom: &corev1.EnvVarSource{SecretKeyRef: &corev1.SecretKeySelector{
 					LocalObjectReference: corev1.LocalObjectReference{Name: d.Name + "-access"}, Key: "password", Optional: ptr.To(true),
 				}}}},
-				// Without a request it has a hundredth of the API server's weight, and the pauses that it
-				// measures are its own waits for a processor.
+				// Without a CPU request the pod has 1% of the API server's weight, and would measure its own scheduling
+				// delays as pauses.
 				Resources: corev1.ResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("500m")}},
 				SecurityContext: &corev1.SecurityContext{
 					AllowPrivilegeEscalation: ptr.To(false),
@@ -90,7 +89,7 @@ func (d *Demo) StartLoad(ctx context.Context) {
 	})
 }
 
-// StopLoad ends the load and forgets what it wrote.
+// StopLoad stops the load and discards its record of writes.
 func (d *Demo) StopLoad(ctx context.Context) {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: d.Name + "-load"}}
 	gomega.Expect(client.IgnoreNotFound(d.env.Client.Delete(ctx, pod))).To(gomega.Succeed())
@@ -101,13 +100,13 @@ func (d *Demo) StopLoad(ctx context.Context) {
 	d.Load = nil
 }
 
-// Phase begins a new phase of that name.
+// Phase starts a new phase with the given name.
 func (l *Load) Phase(ctx context.Context, name string) error {
 	_, err := l.env.proxy(ctx, "POST", l.pod, controlPort, "phase", map[string]string{"name": name})
 	return err
 }
 
-// Stats is what the load has seen so far.
+// Stats returns the load's statistics so far.
 func (l *Load) Stats(ctx context.Context) (load.Stats, error) {
 	var s load.Stats
 	return s, l.ask(ctx, "GET", "stats", &s)
@@ -119,10 +118,10 @@ func (l *Load) Verify(ctx context.Context) (load.Verification, error) {
 	return v, l.ask(ctx, "POST", "verify", &v)
 }
 
-// ask fails when the load was restarted or has ended: then it has forgotten what
-// was acknowledged.
+// call sends a request to the load's control port. It fails if the load has exited, in which case the record of
+// acknowledged writes is lost.
 func (l *Load) ask(ctx context.Context, method, path string, into any) error {
-	// The longest answer is a verification's, which gives up after a minute.
+	// The slowest request is a verification, which times out after a minute.
 	ctx, cancel := context.WithTimeout(ctx, 90*time.Second)
 	defer cancel()
 	body, err := l.env.proxy(ctx, method, l.pod, controlPort, path, nil)

@@ -15,7 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rpc"
 )
 
-// NodeStatus asks the node in a pod for its status, without the operator: on the peer port.
+// NodeStatus fetches the status of the node in a pod directly from its peer port, bypassing the operator.
 func (d *Demo) NodeStatus(ctx context.Context, pod string) (s *cluster.NodeStatus, err error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
@@ -29,9 +29,8 @@ func (d *Demo) NodeStatus(ctx context.Context, pod string) (s *cluster.NodeStatu
 	return s, nil
 }
 
-// answerTime is how long a node may take to tell its status. The API server tries for half a
-// minute to reach a pod that has just lost its network, and whoever looks at all nodes would
-// miss what the others do.
+// statusTimeout bounds a status request. The API server tries for 30s to reach a pod that just lost its network, and a
+// caller polling all nodes would meanwhile miss changes on the others.
 const answerTime = 3 * time.Second
 
 // proxy calls a port of a pod through the API server.
@@ -44,14 +43,14 @@ func (e *Environment) proxy(ctx context.Context, method, pod string, port int, p
 	return r.Do(ctx).Raw()
 }
 
-// View is what all nodes that answered say at about the same time.
+// View holds the statuses of all responding nodes, taken at about the same time.
 type View struct {
 	Pods     []corev1.Pod
-	Statuses map[string]*cluster.NodeStatus // by the name of the pod; only those that answered
-	Errors   map[string]error               // by the name of the pod; of those that did not
+	Statuses map[string]*cluster.NodeStatus // by pod name, for nodes that responded
+	Errors   map[string]error               // by pod name, for nodes that did not
 }
 
-// Look asks every node once.
+// View queries every node once.
 func (d *Demo) Look(ctx context.Context) (*View, error) {
 	pods, err := d.Pods(ctx)
 	if err != nil {
@@ -70,8 +69,8 @@ func (d *Demo) Look(ctx context.Context) (*View, error) {
 	return v, nil
 }
 
-// MustLook is Look for when every node must answer. The way to a node leads through
-// the API server, which may fail once where the node does not.
+// MustView is like View, but requires every node to respond. It retries, because requests go through the API server,
+// which can fail even if the node is healthy.
 func (d *Demo) MustLook(ctx context.Context) *View {
 	ginkgo.GinkgoHelper()
 	var v *View
@@ -84,8 +83,8 @@ func (d *Demo) MustLook(ctx context.Context) *View {
 	return v
 }
 
-// Placement is that of a view in which every partition has a leader. One that is handed over
-// while the nodes are asked, one after the other, may seem to have none.
+// Placement returns the placement from a view in which every partition has a leader. It retries because nodes are
+// queried sequentially, so a partition may appear leaderless during a leadership transfer.
 func (d *Demo) Placement(ctx context.Context) []string {
 	ginkgo.GinkgoHelper()
 	var v *View
@@ -96,8 +95,8 @@ func (d *Demo) Placement(ctx context.Context) []string {
 	return v.Placement()
 }
 
-// ExpectEqualCopies waits until all copies of each partition are at one revision, and
-// expects that they then have the same state. Nothing may be written meanwhile.
+// ExpectEqualReplicas waits until all replicas of each partition are at the same revision, and asserts that their
+// states match. There must be no concurrent writes.
 func (d *Demo) ExpectEqualCopies(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	for partition := range d.MustLook(ctx).Partitions() {
@@ -123,7 +122,7 @@ func (d *Demo) ExpectEqualCopies(ctx context.Context) {
 	}
 }
 
-// Partitions is how many there are: those that the cluster began with, and those that were split from others.
+// Partitions returns the number of partitions, including those created by splits.
 func (v *View) Partitions() int {
 	highest := -1
 	for _, s := range v.Statuses {
@@ -134,9 +133,8 @@ func (v *View) Partitions() int {
 	return highest + 1
 }
 
-// Groups are the partitions as their leaders see them, by partition. A partition
-// is missing when nobody claims to lead it; of two leaders the one of the higher
-// term counts.
+// Groups returns the leader's status for each partition. Leaderless partitions are omitted. If two replicas claim
+// leadership, the higher term wins.
 func (v *View) Groups() map[uint32]*cluster.ReplicaStatus {
 	groups := map[uint32]*cluster.ReplicaStatus{}
 	for _, s := range v.Statuses {
@@ -153,7 +151,7 @@ func (v *View) Groups() map[uint32]*cluster.ReplicaStatus {
 	return groups
 }
 
-// PodOf is the pod in which a node answered, or "".
+// PodOf returns the pod of the given node, or "" if the node did not respond.
 func (v *View) PodOf(id cluster.NodeID) string {
 	for pod, s := range v.Statuses {
 		if s.Node == id {
@@ -163,7 +161,7 @@ func (v *View) PodOf(id cluster.NodeID) string {
 	return ""
 }
 
-// Leaders counts the partitions that the node in a pod leads.
+// LeaderCount returns the number of partitions led by the node in pod.
 func (v *View) Leaders(pod string) int {
 	n := 0
 	if s := v.Statuses[pod]; s != nil {
@@ -176,7 +174,7 @@ func (v *View) Leaders(pod string) int {
 	return n
 }
 
-// BusiestPod leads the most partitions; "" when nobody leads any.
+// BusiestPod returns the pod that leads the most partitions, or "" if there are no leaders.
 func (v *View) BusiestPod() string {
 	best := ""
 	for _, p := range v.Pods {
@@ -187,9 +185,8 @@ func (v *View) BusiestPod() string {
 	return best
 }
 
-// CopiesMade is the number of copies of partitions that were ever made, but for the three that each begins with, on
-// the nodes that have its data: every copy takes a replica ID that is never used again. The difference of two views is
-// the number of copies that were moved in between.
+// ReplicasCreated returns the number of replicas ever created, excluding the initial three of each partition. It relies
+// on replica IDs never being reused. The difference between two views is the number of replicas moved in between.
 func (v *View) CopiesMade() int {
 	n := 0
 	for _, g := range v.Groups() {
@@ -198,7 +195,7 @@ func (v *View) CopiesMade() int {
 	return n
 }
 
-// Copies is the number of voters that a pod's node is, as the leaders see it.
+// VoterCount returns the number of partitions in which the pod's node is a voter, according to the leaders.
 func (v *View) Copies(pod string) int {
 	s := v.Statuses[pod]
 	if s == nil {
@@ -213,8 +210,8 @@ func (v *View) Copies(pod string) int {
 	return n
 }
 
-// Placement is a line for every partition: who holds it, in configuration. Two
-// views with equal placements had no move in between.
+// Placement returns one line per partition with its Raft configuration. If two views have equal placements, no replica
+// moved in between.
 func (v *View) Placement() []string {
 	var lines []string
 	for p, g := range v.Groups() {

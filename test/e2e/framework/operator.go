@@ -14,11 +14,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// release is the name of the helm release, and with it of the manager's objects.
+// release is the name of the Helm release and of the manager's objects.
 const release = "ringkv"
 
-// InstallOperator installs or upgrades the operator from charts/ringkv. More
-// values are `--set` arguments. It returns what helm printed.
+// InstallOperator installs or upgrades the operator from charts/ringkv and returns Helm's output. Each of values is
+// passed with --set.
 func (e *Environment) InstallOperator(ctx context.Context, image string, values ...string) (string, error) {
 	repository, tag, ok := strings.Cut(image, ":")
 	if !ok {
@@ -36,14 +36,14 @@ func (e *Environment) InstallOperator(ctx context.Context, image string, values 
 	return e.Helm(ctx, args...)
 }
 
-// OperatorInstalled tells whether the helm release is there.
+// OperatorInstalled reports whether the Helm release exists.
 func (e *Environment) OperatorInstalled(ctx context.Context) bool {
 	_, err := e.Helm(ctx, "status", release, "--namespace", OperatorNamespace)
 	return err == nil
 }
 
-// ScaleOperator sets how many managers run and waits until that is so, and for
-// one that leads unless there are none.
+// ScaleOperator sets the number of managers and waits for it to take effect. Unless replicas is 0, it also waits for a
+// leader.
 func (e *Environment) ScaleOperator(ctx context.Context, replicas int32) {
 	d, err := e.manager(ctx)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
@@ -73,7 +73,7 @@ func (e *Environment) WaitForOperator(ctx context.Context) {
 	})
 }
 
-// manager is the Deployment of the helm release.
+// manager returns the Deployment of the Helm release.
 func (e *Environment) manager(ctx context.Context) (*appsv1.Deployment, error) {
 	var list appsv1.DeploymentList
 	if err := e.Client.List(ctx, &list, client.InNamespace(OperatorNamespace), client.MatchingLabels{"app.kubernetes.io/instance": release}); err != nil {
@@ -85,8 +85,7 @@ func (e *Environment) manager(ctx context.Context) (*appsv1.Deployment, error) {
 	return &list.Items[0], nil
 }
 
-// WaitForOtherManagers waits until none of the old pods is left, and the others
-// work.
+// WaitForOtherManagers waits until the old pods are gone and their replacements are ready.
 func (e *Environment) WaitForOtherManagers(ctx context.Context, old []corev1.Pod) {
 	Within(ctx, OperatorLeads, func(g gomega.Gomega) {
 		pods, err := e.ManagerPods(ctx)
@@ -100,7 +99,7 @@ func (e *Environment) WaitForOtherManagers(ctx context.Context, old []corev1.Pod
 	e.WaitForOperator(ctx)
 }
 
-// ManagerPods are the pods of the managers, those that are ending included.
+// ManagerPods returns the manager pods, including terminating ones.
 func (e *Environment) ManagerPods(ctx context.Context) ([]corev1.Pod, error) {
 	d, err := e.manager(ctx)
 	if err != nil {
@@ -111,8 +110,7 @@ func (e *Environment) ManagerPods(ctx context.Context) ([]corev1.Pod, error) {
 	return list.Items, err
 }
 
-// Leader is the pod of the manager that holds the lease, or nil when its holder
-// has no pod (any more).
+// Leader returns the manager pod that holds the lease, or nil if the holder has no live pod.
 func (e *Environment) Leader(ctx context.Context) (*corev1.Pod, error) {
 	var leases coordinationv1.LeaseList
 	if err := e.Client.List(ctx, &leases, client.InNamespace(OperatorNamespace)); err != nil {
@@ -133,10 +131,9 @@ func (e *Environment) Leader(ctx context.Context) (*corev1.Pod, error) {
 	return nil, nil
 }
 
-// KillLeader kills the leading manager with SIGKILL, so that it cannot give its
-// lease back, and lets its Deployment make another pod: the kubelet would only
-// restart the container after longer and longer pauses. It returns the name of
-// the pod, or "" when no manager leads right now, which is then killed enough.
+// KillLeader kills the leading manager with SIGKILL, so that it cannot release its lease. It then deletes the pod,
+// because the kubelet would restart the container with increasing backoff. It returns the pod's name, or "" if there is
+// no leader.
 func (e *Environment) KillLeader(ctx context.Context) (string, error) {
 	leader, err := e.Leader(ctx)
 	if err != nil || leader == nil {

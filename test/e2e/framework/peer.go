@@ -15,8 +15,8 @@ import (
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
-// peerPorts are the ways to the peer ports of the pods of a Demo, each forwarded once. Nodes
-// tell only those who are there what they are asked: the suite comes as a viewer.
+// peerPorts caches one port-forward to the peer port of each pod of a Cluster. Nodes report their status only on that
+// port, and the suite authenticates as a viewer.
 type peerPorts struct {
 	mu   sync.Mutex
 	open map[string]*peerPort // by pod
@@ -28,14 +28,14 @@ type peerPort struct {
 	stop  func()
 }
 
-// node calls the node in a pod.
+// callNode invokes call with a client for the node in pod.
 func (d *Demo) node(ctx context.Context, pod string, call func(*rpc.Client) error) error {
 	p, err := d.peerPort(ctx, pod)
 	if err != nil {
 		return err
 	}
 	if err = call(p.Client); err != nil {
-		d.ports.drop(pod, p) // its pod may be another one by now
+		d.ports.drop(pod, p) // the pod may have been replaced
 	}
 	return err
 }
@@ -72,13 +72,13 @@ func (d *Demo) peerPort(ctx context.Context, pod string) (*peerPort, error) {
 	}
 	d.ports.open[pod] = p
 	d.ports.mu.Unlock()
-	if before != nil { // somebody else was as quick
+	if before != nil { // a concurrent caller also opened one
 		before.stop()
 	}
 	return p, nil
 }
 
-// drop ends a way that leads nowhere any more.
+// drop closes a broken port-forward and removes it from the cache.
 func (p *peerPorts) drop(pod string, old *peerPort) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -88,7 +88,7 @@ func (p *peerPorts) drop(pod string, old *peerPort) {
 	}
 }
 
-// viewer is the certificate that the operator makes for people; nil where there is none.
+// viewer returns the viewer certificate issued by the operator, or nil if there is none.
 func (d *Demo) viewer(ctx context.Context) (*pki.Identity, error) {
 	secret := &corev1.Secret{}
 	err := d.env.Client.Get(ctx, client.ObjectKey{Namespace: Namespace, Name: d.Name + "-viewer"}, secret)

@@ -22,8 +22,8 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// Versions are the resource versions of everything in the namespace that a
-// KVCluster consists of or that follows from it, by kind and name.
+// Versions returns the resource versions of all objects in the namespace that belong to or derive from a KVCluster,
+// keyed by kind and name.
 func (e *Environment) Versions(ctx context.Context) (map[string]string, error) {
 	versions := map[string]string{}
 	for _, list := range []client.ObjectList{
@@ -45,8 +45,8 @@ func (e *Environment) Versions(ctx context.Context) (map[string]string, error) {
 	return versions, nil
 }
 
-// watched are the resources that only the operator writes, or others because of
-// what it wrote. Leases, nodes and tokens are renewed by the clock.
+// watchedResources are written only by the operator or in reaction to its writes. Leases, nodes and tokens are excluded
+// because they are renewed periodically.
 var watched = []string{
 	"kvclusters", "statefulsets", "deployments", "pods", "services", "serviceaccounts", "configmaps", "secrets",
 	"persistentvolumeclaims", "persistentvolumes", "poddisruptionbudgets", "endpointslices", "events",
@@ -57,8 +57,8 @@ var (
 	labelPair   = regexp.MustCompile(`([a-z_]+)="([^"]*)"`)
 )
 
-// Writes counts all writes that the API server was ever asked for, by verb and
-// resource: those that changed nothing too, which no resource version shows.
+// Writes returns the API server's cumulative write counts by verb and resource. Unlike resource versions, they include
+// no-op writes.
 func (e *Environment) Writes(ctx context.Context) (map[string]int, error) {
 	body, err := e.Clientset.CoreV1().RESTClient().Get().AbsPath("/metrics").Do(ctx).Raw()
 	if err != nil {
@@ -99,8 +99,7 @@ func (e *Environment) Writes(ctx context.Context) (map[string]int, error) {
 	return writes, nil
 }
 
-// Changes are the entries of after that differ from before, and those that are
-// gone.
+// Changes lists the entries that were added, changed or removed between before and after.
 func Changes[T comparable](before, after map[string]T) []string {
 	var changes []string
 	for k, v := range after {
@@ -121,12 +120,11 @@ func Changes[T comparable](before, after map[string]T) []string {
 // period is a minute, with up to half as much jitter, and begins when the pod has started.
 const firstPodSync = 110 * time.Second
 
-// WaitSettled waits until what earlier scenarios have left to do is done, volumes
-// that are still being deleted for instance: ten seconds without a write, and every
-// pod's status says that it runs. A kubelet may notice that a minute after the pod does,
-// and writes then; the load's pod serves before.
-// The API server counts for all namespaces together, so no other KVCluster may be
-// there.
+// WaitSettled waits for work left over from earlier scenarios, such as volume deletion, to finish. It requires ten
+// seconds without an API write, and a ready status on every pod: a kubelet may update the status a minute after the pod
+// starts serving.
+//
+// The API server's counts cover all namespaces, so no other KVCluster may exist.
 func (e *Environment) WaitSettled(ctx context.Context) {
 	var all v1alpha1.KVClusterList
 	gomega.Expect(e.Client.List(ctx, &all)).To(gomega.Succeed())

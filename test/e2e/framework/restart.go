@@ -8,7 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// WaitReplaced waits until a pod of the same name but not the same one is ready.
+// WaitReplaced waits until old has been replaced by a ready pod of the same name.
 func (d *Demo) WaitReplaced(ctx context.Context, b Budget, old *corev1.Pod) {
 	Within(ctx, b, func(g gomega.Gomega) {
 		p, err := d.Pod(ctx, old.Name)
@@ -18,7 +18,7 @@ func (d *Demo) WaitReplaced(ctx context.Context, b Budget, old *corev1.Pod) {
 	})
 }
 
-// WaitRestarted waits until the container of the pod runs again and is ready.
+// WaitRestarted waits until the pod's container has restarted and is ready.
 func (d *Demo) WaitRestarted(ctx context.Context, b Budget, old *corev1.Pod) {
 	Within(ctx, b, func(g gomega.Gomega) {
 		p, err := d.Pod(ctx, old.Name)
@@ -38,8 +38,8 @@ func ready(p *corev1.Pod) bool {
 	return false
 }
 
-// Wait lets time pass. It is for scenarios in which time itself is the test:
-// whoever waits for something waits for that.
+// Wait sleeps for d or until ctx is done. Use it only if the passage of time is itself under test; use Within to wait
+// for a condition.
 func Wait(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

@@ -10,13 +10,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// ExpectShape asks the nodes themselves whether the cluster at rest is as its
-// spec says: every partition has a leader and exactly the wanted number of
-// voters, on different nodes and in as many zones as there are, nobody holds
-// anything else, and no node holds more than its bounded share.
+// ExpectTopology queries the nodes and asserts that the converged cluster matches its spec. Every partition must have a
+// leader and exactly the desired number of voters, on distinct nodes and spread over as many zones as possible. No node
+// may have stray replicas or exceed its bounded share.
 //
-// Only placement by load is bound: where the zones have different numbers of
-// nodes, spreading over zones comes first, so the bound is that of each zone.
+// Zone spread takes precedence over balance, so if zones differ in size the bound applies within each zone.
 func (d *Demo) ExpectShape(ctx context.Context) {
 	c := d.Current(ctx)
 	zones, err := d.zones(ctx)
@@ -44,11 +42,10 @@ func (d *Demo) ExpectShape(ctx context.Context) {
 	v.expectBalance(partitions*factor, zones)
 }
 
-// loadBound is how much above the average a node's copies may be.
+// loadBound is the fraction by which a node's replica count may exceed the average.
 const loadBound = 0.15
 
-// expectBalance checks the bound on all nodes together where all zones have the
-// same number of nodes, else in each zone.
+// expectBalance checks loadBound across all nodes if the zones are of equal size, and per zone otherwise.
 func (v *View) expectBalance(copies int, zones map[string]string) {
 	perZone := map[string][]string{}
 	for _, p := range v.Pods {
@@ -80,7 +77,7 @@ func (v *View) expectBalance(copies int, zones map[string]string) {
 	}
 }
 
-// zones are the zones of the Kubernetes nodes that the pods run on, by pod.
+// zones returns the zone of each scheduled pod, keyed by pod name.
 func (d *Demo) zones(ctx context.Context) (map[string]string, error) {
 	var nodes corev1.NodeList
 	if err := d.env.Client.List(ctx, &nodes); err != nil {
@@ -103,7 +100,7 @@ func (d *Demo) zones(ctx context.Context) (map[string]string, error) {
 	return byPod, nil
 }
 
-// zonesOf are the distinct zones of replicas whose nodes answered.
+// zonesOf returns the distinct zones of the replicas whose nodes responded.
 func (v *View) zonesOf(replicas []cluster.Replica, zones map[string]string) []string {
 	in := map[string]string{}
 	for _, r := range replicas {

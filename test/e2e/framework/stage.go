@@ -16,28 +16,28 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// Stage keeps the KVCluster that scenarios share, so that each finds it as the
-// one before it left it, and a sound one after a scenario that failed.
+// Fixture manages the KVCluster shared by the scenarios. Each scenario inherits the cluster from the previous one, or
+// gets a fresh cluster if that one failed.
 type Stage struct {
 	env     *Environment
 	demo    *Demo
 	spoiled bool
 }
 
-// NewStage is an empty stage.
+// NewFixture returns a fixture without a cluster.
 func NewStage(env *Environment) *Stage { return &Stage{env: env} }
 
-// Demo is the KVCluster on the stage, or nil.
+// Cluster returns the current KVCluster, or nil.
 func (s *Stage) Demo() *Demo { return s.demo }
 
-// Put makes a KVCluster what the next scenarios find. Its load must run.
+// SetCluster sets the KVCluster for subsequent scenarios. Its load must be running.
 func (s *Stage) Put(demo *Demo) { s.demo = demo }
 
-// Spoil makes the next scenario begin with a new KVCluster.
+// MarkDirty makes the next scenario start with a new KVCluster.
 func (s *Stage) Spoil() { s.spoiled = true }
 
-// Ready returns a KVCluster at rest with 3 nodes and replication factor 3, under load,
-// below an operator that works: the one on the stage if nothing happened to it, else a new one.
+// Ready returns a converged KVCluster under load, with 3 nodes, replication factor 3 and a running operator. It reuses
+// the current cluster unless it is dirty.
 func (s *Stage) Ready(ctx context.Context) *Demo {
 	if s.demo != nil && !s.spoiled {
 		s.env.Uncordon(ctx)
@@ -50,8 +50,8 @@ func (s *Stage) Ready(ctx context.Context) *Demo {
 	return demo
 }
 
-// Renew returns a new KVCluster at rest and without load, as Demo.Apply makes it. It is
-// for one scenario alone.
+// Recreate returns a new, converged KVCluster without load, created by Cluster.Apply. It is not reused by later
+// scenarios.
 func (s *Stage) Renew(ctx context.Context, partitions int32, edits ...func(*v1alpha1.KVClusterSpec)) *Demo {
 	s.Empty(ctx)
 	demo := NewDemo(s.env, "demo")
@@ -62,7 +62,7 @@ func (s *Stage) Renew(ctx context.Context, partitions int32, edits ...func(*v1al
 	return demo
 }
 
-// Empty leaves an operator that works and a namespace with nothing in it.
+// Reset ensures that the operator is running and the namespace is empty.
 func (s *Stage) Empty(ctx context.Context) {
 	s.env.Uncordon(ctx)
 	s.env.ensureOperator(ctx)
@@ -70,7 +70,7 @@ func (s *Stage) Empty(ctx context.Context) {
 	s.env.EnsureNamespace(ctx)
 }
 
-// Clear removes every KVCluster of the suite with all that belongs to them.
+// Clear deletes the suite's namespace, including all KVClusters and their objects.
 func (s *Stage) Clear(ctx context.Context) {
 	s.demo, s.spoiled = nil, false
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: Namespace}}
@@ -86,13 +86,12 @@ func (s *Stage) Clear(ctx context.Context) {
 	})
 }
 
-// deleteClusters deletes all KVClusters. An operator that is not there, or that is
-// stuck after a failed scenario, must not keep the next one from starting: then
-// the finalizers are taken away by hand. Whether deleting works is a scenario.
+// deleteClusters deletes all KVClusters. It removes their finalizers after 30s, so that a missing or stuck operator
+// cannot block the next scenario. Normal deletion has its own scenario.
 func (e *Environment) deleteClusters(ctx context.Context) {
 	err := e.Client.DeleteAllOf(ctx, &v1alpha1.KVCluster{}, client.InNamespace(Namespace))
 	if meta.IsNoMatchError(err) {
-		return // the definition is not installed: there are none
+		return // the CRD is not installed
 	}
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	deadline := time.Now().Add(30 * time.Second)
@@ -110,7 +109,7 @@ func (e *Environment) deleteClusters(ctx context.Context) {
 	})
 }
 
-// releaseBackups takes the finalizers of KVBackups away, which an operator that is stuck would not.
+// releaseBackups removes the finalizers of KVBackups, in case the operator is stuck.
 func (e *Environment) releaseBackups(ctx context.Context) {
 	var list v1alpha1.KVBackupList
 	if err := e.Client.List(ctx, &list, client.InNamespace(Namespace)); !meta.IsNoMatchError(err) {
@@ -123,17 +122,17 @@ func (e *Environment) releaseBackups(ctx context.Context) {
 	}
 }
 
-// EnsureNamespace makes the namespace of the KVClusters.
+// EnsureNamespace creates the namespace for the KVClusters if it does not exist.
 func (e *Environment) EnsureNamespace(ctx context.Context) {
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{
 		Name: Namespace,
-		// The nodes' pods need nothing that the strictest profile refuses.
+		// Node pods must satisfy the strictest Pod Security profile.
 		Labels: map[string]string{"pod-security.kubernetes.io/enforce": "restricted"},
 	}}
 	gomega.Expect(client.IgnoreAlreadyExists(e.Client.Create(ctx, ns))).To(gomega.Succeed())
 }
 
-// ensureOperator installs the operator unless it runs with both its managers.
+// ensureOperator installs the operator if necessary and waits until both managers are running.
 func (e *Environment) ensureOperator(ctx context.Context) {
 	if !e.OperatorInstalled(ctx) {
 		_, err := e.InstallOperator(ctx, e.Image)
@@ -147,7 +146,7 @@ func (e *Environment) ensureOperator(ctx context.Context) {
 	e.WaitForOperator(ctx)
 }
 
-// Uncordon lets pods run on every worker again.
+// Uncordon makes every worker schedulable.
 func (e *Environment) Uncordon(ctx context.Context) {
 	workers, err := e.Workers(ctx)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
@@ -157,7 +156,7 @@ func (e *Environment) Uncordon(ctx context.Context) {
 	}
 }
 
-// Workers are the names of the Kubernetes nodes that pods are scheduled to.
+// Workers returns the names of the Kubernetes worker nodes.
 func (e *Environment) Workers(ctx context.Context) ([]string, error) {
 	var nodes corev1.NodeList
 	if err := e.Client.List(ctx, &nodes); err != nil {
@@ -172,7 +171,7 @@ func (e *Environment) Workers(ctx context.Context) ([]string, error) {
 	return names, nil
 }
 
-// TagImage gives the image under test a second name on every Kubernetes node.
+// TagImage adds a tag to the image under test on every Kubernetes node.
 func (e *Environment) TagImage(ctx context.Context, image string) error {
 	var nodes corev1.NodeList
 	if err := e.Client.List(ctx, &nodes); err != nil {
@@ -186,7 +185,7 @@ func (e *Environment) TagImage(ctx context.Context, image string) error {
 	return nil
 }
 
-// fullName is a name as containerd keeps it.
+// fullName returns the fully qualified image name that containerd uses.
 func fullName(image string) string {
 	if first, _, ok := strings.Cut(image, "/"); ok && strings.ContainsAny(first, ".:") {
 		return image

@@ -8,10 +8,8 @@ import (
 	"time"
 )
 
-// Stalls measures how long this machine itself does nothing: the Kubernetes nodes
-// are containers on it, so what stands still here stands still in them. A scenario
-// is not judged by it, but a pause that is as long as a stall tells of the machine
-// and not of ringkv.
+// StallMonitor measures stalls of the host machine, which also affect the Kubernetes nodes running on it as containers.
+// Stalls never fail a scenario, but a pause as long as a stall points to the machine rather than to ringkv.
 type Stalls struct {
 	mu      sync.Mutex
 	longest time.Duration
@@ -24,8 +22,8 @@ const (
 	syncTick = 200 * time.Millisecond
 )
 
-// StartStalls measures until Stop: how late a timer is, and how long a small
-// write to a file in folder takes to be on the disk.
+// StartStallMonitor measures timer delays, and the latency of small synced writes to a file in dir, until Stop is
+// called.
 func StartStalls(folder string) (*Stalls, error) {
 	file, err := os.CreateTemp(folder, "stall-")
 	if err != nil {
@@ -82,7 +80,7 @@ func (s *Stalls) watchDisk(ctx context.Context, file *os.File) {
 		case <-ticker.C:
 			began := time.Now()
 			if _, err := file.WriteAt([]byte(began.String()), 0); err != nil {
-				return // the disk is full: the scenarios will say so
+				return // the disk is full, which the scenarios will report
 			}
 			if err := file.Sync(); err != nil {
 				return

@@ -14,9 +14,9 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// StartStore starts an S3-compatible store beside the KVCluster, and returns the way to a folder
-// of its bucket. It runs on the control plane, which no scenario touches, and goes with the
-// namespace. Its certificate is signed by a private authority, which is ca.crt in the Secret.
+// StartStore starts an S3-compatible store in the suite's namespace and returns a backup location in its bucket. The
+// store runs on the control plane, which no scenario disrupts. Its certificate is signed by a private CA, stored as
+// ca.crt in the Secret.
 func (e *Environment) StartStore(ctx context.Context) v1alpha1.BackupPlace {
 	return e.startStore(ctx, "s3", pkix.Name{CommonName: "ringkv e2e"}, true)
 }
@@ -24,8 +24,9 @@ func (e *Environment) StartStore(ctx context.Context) v1alpha1.BackupPlace {
 // PublicRoot is the name of a root certificate that every public trust store has.
 const PublicRoot = "Amazon Root CA 1"
 
-// StartUntrustedStore starts a store without ca.crt in its Secret, whose authority has the name of PublicRoot but not its key. A
-// client rejects it either way, but mentions that root in its error only if it has it: no public server is needed to tell.
+// StartUntrustedStore starts a store without ca.crt in its Secret. Its CA has the name of PublicRoot but a different
+// key. Clients always reject it, but mention that root in the error only if they have it, which tests the trust store
+// without a public server.
 func (e *Environment) StartUntrustedStore(ctx context.Context) v1alpha1.BackupPlace {
 	return e.startStore(ctx, "s3-untrusted", pkix.Name{Country: []string{"US"}, Organization: []string{"Amazon"}, CommonName: PublicRoot}, false)
 }
@@ -41,7 +42,7 @@ func (e *Environment) startStore(ctx context.Context, name string, issuer pkix.N
 	}
 	service := &corev1.Service{ObjectMeta: about, Spec: corev1.ServiceSpec{Selector: about.Labels, Ports: []corev1.ServicePort{{Port: port}}}}
 	pod := &corev1.Pod{ObjectMeta: about, Spec: corev1.PodSpec{
-		RestartPolicy:                 corev1.RestartPolicyNever, // what it keeps is in its memory
+		RestartPolicy:                 corev1.RestartPolicyNever, // its data is in memory
 		AutomountServiceAccountToken:  ptr.To(false),
 		TerminationGracePeriodSeconds: ptr.To(int64(1)),
 		NodeSelector:                  map[string]string{"node-role.kubernetes.io/control-plane": ""},
@@ -70,7 +71,7 @@ func (e *Environment) startStore(ctx context.Context, name string, issuer pkix.N
 	return v1alpha1.BackupPlace{URL: "s3://backups/shop", Endpoint: fmt.Sprintf("https://%s:%d", host, port), SecretName: name}
 }
 
-// Rest stops the load where it is until resume is called. It knows what was acknowledged before.
+// Suspend suspends the load until resume is called. The load keeps its record of acknowledged writes.
 func (l *Load) Rest(ctx context.Context) (resume func(context.Context) error, err error) {
 	pod, err := l.env.Clientset.CoreV1().Pods(Namespace).Get(ctx, l.pod, metav1.GetOptions{})
 	if err != nil {

@@ -16,15 +16,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Witness watches what must hold at every moment while data moves:
+// InvariantMonitor checks invariants that must hold throughout a rebalance:
 //
-//   - no partition ever has fewer voters than promised, nor in fewer zones;
-//   - when the StatefulSet is lowered, the nodes that have to go hold nothing
-//     and no partition counts on them.
+//   - No partition has fewer voters, or spans fewer zones, than required.
+//   - When the StatefulSet is scaled down, the removed nodes hold no replicas
+//     and no partition depends on them.
 //
-// It sees by asking the nodes themselves, over and over, and trusts nothing that
-// the operator says. What it reports is certain; what happens between two looks
-// it can miss.
+// It polls the nodes directly and does not trust the operator. It has no false positives, but can miss a violation
+// between two polls.
 type Witness struct {
 	demo         *Demo
 	voters       int
@@ -33,14 +32,13 @@ type Witness struct {
 	done         sync.WaitGroup
 	mu           sync.Mutex
 	looks        int
-	replicas     int32    // of the StatefulSet, as far as the watch has been judged
-	lowered      []string // which pods had to go, with what was found
+	replicas     int32    // StatefulSet size as of the last checked event
+	lowered      []string // each removed pod and its observed state
 	violations   []error
 	maxViolation int
 }
 
-// StartWitness watches until Stop. voters is the least number of voters that a
-// partition may have in the meantime.
+// StartMonitor checks invariants until Stop is called. Every partition must keep at least the given number of voters.
 func (d *Demo) StartWitness(ctx context.Context, voters int) *Witness {
 	ctx, stop := context.WithCancel(ctx)
 	w := &Witness{demo: d, voters: voters, ctx: ctx, stop: stop, maxViolation: 20}
@@ -86,8 +84,8 @@ func (w *Witness) judged() int32 {
 	return w.replicas
 }
 
-// Stop ends the watch when it has judged the StatefulSet as it is now, and fails the
-// spec if a promise was broken. It returns the pods that had to go.
+// Stop waits until the current StatefulSet size has been checked, stops the monitor, and fails the spec if an invariant
+// was violated. It returns the removed pods.
 func (w *Witness) Stop() []string {
 	ginkgo.GinkgoHelper()
 	Within(w.ctx, Witnessed, func(g gomega.Gomega) {
@@ -95,7 +93,7 @@ func (w *Witness) Stop() []string {
 		g.Expect(err).NotTo(gomega.HaveOccurred())
 		g.Expect(w.judged()).To(gomega.Equal(*set.Spec.Replicas), "replicas of the StatefulSet that the witness has judged")
 	})
-	w.look(w.ctx) // a change can be over before the first second is
+	w.look(w.ctx) // the change may have finished before the first tick
 	w.stop()
 	w.done.Wait()
 	gomega.Expect(w.looks).NotTo(gomega.BeZero(), "the witness saw nothing")
@@ -111,9 +109,8 @@ func (w *Witness) violated(err error) {
 	}
 }
 
-// judgeRemoval is called as soon as the StatefulSet no longer has a pod. Nothing
-// can come back to the node after that, so whatever it or the others still know
-// of its data was there before: the removal came too early.
+// checkRemoval runs as soon as the StatefulSet is scaled down past pod. No replica can be assigned to the node after
+// that, so any replica found on it means that the removal was premature.
 func (w *Witness) judgeRemoval(ctx context.Context, pod string) {
 	s, err := w.demo.NodeStatus(ctx, pod)
 	switch {
@@ -126,7 +123,7 @@ func (w *Witness) judgeRemoval(ctx context.Context, pod string) {
 	}
 	view, err := w.demo.Look(ctx)
 	if err != nil {
-		return // the API server was busy: nothing is shown either way
+		return // inconclusive: the API server was busy
 	}
 	for p, g := range view.Groups() {
 		full := 0
@@ -163,7 +160,7 @@ func (w *Witness) watchVoters(ctx context.Context) {
 	}
 }
 
-// look judges the voters of all partitions as they are now.
+// poll checks the current voters of all partitions.
 func (w *Witness) look(ctx context.Context) {
 	zones, err := w.demo.zones(ctx)
 	if err != nil {
@@ -187,7 +184,7 @@ func (w *Witness) judgeVoters(view *View, p uint32, g *cluster.ReplicaStatus, zo
 	}
 	for _, v := range g.Config.Voters {
 		if view.PodOf(v.Node) == "" {
-			return // a node did not answer: its zone is not known
+			return // a node did not respond, so its zone is unknown
 		}
 	}
 	want := min(w.voters, len(distinct(zones)))

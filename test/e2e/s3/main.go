@@ -1,5 +1,5 @@
-// Command s3 is the S3-compatible store of the end-to-end suite: one bucket in memory, called
-// backups. It lets nobody in whose signature is not right, and speaks TLS with the PEM in TLS_CERT and TLS_KEY.
+// Command s3 is the S3-compatible store of the end-to-end suite. It serves one in-memory bucket named backups, verifies
+// request signatures, and uses the PEM certificate and key in TLS_CERT and TLS_KEY.
 package main
 
 import (
@@ -41,7 +41,7 @@ func serve(id, secret string) error {
 	return server.ListenAndServeTLS("", "")
 }
 
-// backend takes an empty delimiter for none, as S3 does.
+// backend treats an empty delimiter as absent, as S3 does.
 type backend struct{ *s3mem.Backend }
 
 func (b backend) ListBucket(ctx context.Context, name string, prefix *gofakes3.Prefix, page gofakes3.ListBucketPage) (*gofakes3.ObjectList, error) {

@@ -1,5 +1,4 @@
-// Package buckettest has an S3-compatible store for tests, in the process of the test. It checks
-// signatures.
+// Package buckettest provides an in-process S3-compatible server for tests. It verifies request signatures.
 package buckettest
 
 import (
@@ -23,23 +22,23 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 )
 
-// The keys that a Server lets in.
+// Credentials that a Server accepts.
 const (
 	AccessKeyID     = "AKIATEST"
 	SecretAccessKey = "the secret of the tests"
 )
 
-// Server is a store with one empty bucket, called backups.
+// Server is an S3 server with one initially empty bucket named "backups".
 type Server struct {
-	// Options lead to the bucket, with a folder of Credentials that let in.
+	// Options addresses the bucket, with a directory of valid credentials.
 	Options bucket.Options
-	// Before is asked before each request, if it is not nil. It answers itself if it returns true.
+	// Intercept, if not nil, is called before each request. It returns true if it has handled the request.
 	Before func(w http.ResponseWriter, r *http.Request) bool
 
 	handler, unsigned http.Handler
 }
 
-// New starts a server that ends with the test.
+// New starts a server that is stopped when the test ends.
 func New(t testing.TB) *Server {
 	store := &backend{Backend: s3mem.New()}
 	require.NoError(t, store.CreateBucket(t.Context(), "backups"))
@@ -93,7 +92,7 @@ func (b *backend) ListBucket(ctx context.Context, name string, prefix *gofakes3.
 	return b.Backend.ListBucket(ctx, name, prefix, page)
 }
 
-// CountReads begins to count requests for the content of objects, and returns how to get the number.
+// CountReads starts counting object downloads, and returns a function that reports the count.
 func (s *Server) CountReads() func() int {
 	var reads atomic.Int64
 	s.Before = func(_ http.ResponseWriter, r *http.Request) bool {
@@ -105,7 +104,7 @@ func (s *Server) CountReads() func() int {
 	return func() int { return int(reads.Load()) }
 }
 
-// Cut serves a request, and breaks the connection after so many bytes of the answer.
+// ServeTruncated serves a request, but aborts the connection once the response exceeds after bytes.
 func (s *Server) Cut(w http.ResponseWriter, r *http.Request, after int) {
 	s.handler.ServeHTTP(&cut{ResponseWriter: w, left: after}, r)
 }
@@ -129,7 +128,7 @@ func (s *Server) Open(t testing.TB) bucket.Bucket {
 	return b
 }
 
-// WriteKeys puts keys into a folder, as a mounted Secret has them.
+// WriteCredentials writes credentials to dir in the layout of a mounted Secret.
 func WriteKeys(t testing.TB, folder, secret string) {
 	for name, value := range map[string]string{"accessKeyID": AccessKeyID, "secretAccessKey": secret} {
 		require.NoError(t, os.WriteFile(filepath.Join(folder, name), []byte(value+"\n"), 0o600))

@@ -1,5 +1,5 @@
-// Package catalogtest runs commands for tests, on one store or on many partitions. Tests that use it
-// are outside of the package of their type (package lists_test), since all types are behind it.
+// Package catalogtest runs commands in tests, on one store or on several partitions. It imports all data type packages,
+// so their tests must use it from an external test package such as lists_test.
 package catalogtest
 
 import (
@@ -16,13 +16,13 @@ import (
 // Now is the time at which commands run.
 const Now = 1_700_000_000_000
 
-// NewContext returns what commands run in, with an empty store.
+// NewContext returns a command context with an empty store.
 func NewContext() *command.Context {
 	return &command.Context{Store: store.New(1), Now: Now, Partitions: 1}
 }
 
-// Script runs lines of commands against one store, each followed by the reply that it must have, as
-// Run returns it.
+// Script runs commands against one store. lines alternates commands and their expected replies, in the format that Run
+// returns.
 func Script(t testing.TB, lines ...string) {
 	t.Helper()
 	c := NewContext()
@@ -31,8 +31,8 @@ func Script(t testing.TB, lines ...string) {
 	}
 }
 
-// Run runs one command and returns its reply with blanks for line ends, the last
-// of them cut. In its words "" stands for nothing, and \n, \r and \0 for such a byte.
+// Run runs one command and returns its reply with line breaks replaced by spaces and the last one trimmed. In words, ""
+// stands for the empty string, and \n, \r and \0 for those bytes.
 func Run(t testing.TB, c *command.Context, words ...string) string {
 	t.Helper()
 	args := make([][]byte, len(words))
@@ -55,7 +55,7 @@ func Args(line string) [][]byte {
 	return args
 }
 
-// Call returns the call that a line is.
+// Call parses a command line into a call.
 func Call(t require.TestingT, line string) *command.Call {
 	var r command.Reply
 	spec := catalog.Commands.Resolve(Args(line), &r)

@@ -8,7 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// tagOf is the part of a key in braces, if there is one, as for slots.
+// tagOf returns the hash tag of a key, if it has one.
 func tagOf(key []byte) []byte {
 	if _, rest, ok := bytes.Cut(key, []byte("{")); ok {
 		if tag, _, ok := bytes.Cut(rest, []byte("}")); ok && len(tag) > 0 {
@@ -18,7 +18,7 @@ func tagOf(key []byte) []byte {
 	return key
 }
 
-// Router returns one for so many partitions.
+// Router returns a router for the given number of partitions.
 func Router(partitions uint32) *command.Router {
 	return &command.Router{
 		Partitions: partitions,
@@ -27,13 +27,13 @@ func Router(partitions uint32) *command.Router {
 	}
 }
 
-// Cluster runs calls on so many partitions, as a node would.
+// Cluster runs calls on several partitions, as a node would.
 type Cluster struct {
 	Router *command.Router
 	Stores []*command.Context
 }
 
-// NewCluster returns one with empty stores.
+// NewCluster returns a Cluster with empty stores.
 func NewCluster(partitions uint32) *Cluster {
 	c := &Cluster{Router: Router(partitions)}
 	for p := range partitions {

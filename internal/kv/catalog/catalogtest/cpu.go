@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ThreadNanos returns how long the processor has worked for a benchmark's thread, which it keeps from
-// now on. Other than the time on a clock it hardly depends on what else the machine does.
+// ThreadNanos locks the benchmark to its OS thread and returns that thread's CPU time in nanoseconds. Unlike wall time,
+// CPU time barely depends on other load on the machine.
 func ThreadNanos(b *testing.B) int64 {
 	runtime.LockOSThread()
 	var t unix.Timespec
@@ -17,7 +17,7 @@ func ThreadNanos(b *testing.B) int64 {
 	return t.Nano()
 }
 
-// Measure does f again and again, as a benchmark wants it, and reports how long the processor works for one.
+// Measure calls f in a benchmark loop and reports the CPU time per call.
 func Measure(b *testing.B, f func(i int)) {
 	b.ReportAllocs()
 	began := ThreadNanos(b)

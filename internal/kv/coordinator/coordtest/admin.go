@@ -9,16 +9,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// admin is the way to the node at a seat, whoever that is by then.
+// admin is a client for whichever node occupies a member slot when a call arrives.
 type admin struct {
 	c    *Cluster
 	seat string
 }
 
-// errDown is what calling a stopped node gives.
+// errDown is returned by calls to a stopped node.
 var errDown = errors.New("connection refused")
 
-// reach calls fn with the node that runs at the seat.
+// invoke calls fn with the node running in the slot, subject to injected faults.
 func (a *admin) reach(ctx context.Context, call string, fn func(n *node) error) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -39,7 +39,7 @@ func (a *admin) reach(ctx context.Context, call string, fn func(n *node) error) 
 	case FaultLost:
 		return context.DeadlineExceeded
 	case FaultAnswerLost:
-		_ = arrive() // done or refused: the caller does not hear
+		_ = arrive() // the caller never sees the result
 		return context.DeadlineExceeded
 	case FaultLate:
 		a.c.late = append(a.c.late, func() { _ = arrive() })
@@ -81,7 +81,7 @@ func (a *admin) PublishMap(ctx context.Context, m *cluster.Map) error {
 	})
 }
 
-// take makes a map the node's. The first one gives it replicas.
+// applyMap installs m on the node. The first map also creates the node's initial replicas.
 func (n *node) take(m *cluster.Map) {
 	first := n.m == nil
 	n.m = m
@@ -160,7 +160,7 @@ func (a *admin) ChangeConfig(ctx context.Context, q cluster.ChangeConfig) error 
 	})
 }
 
-// change returns the configuration after q, or why there is none.
+// applyConfigChange returns the configuration that results from applying q to c.
 func change(c *cluster.Config, q cluster.ChangeConfig) (cluster.Config, error) {
 	next := cluster.Config{Voters: slices.Clone(c.Voters), Learners: slices.Clone(c.Learners), NextReplicaID: c.NextReplicaID}
 	for _, r := range q.AddLearners {
@@ -200,7 +200,7 @@ func change(c *cluster.Config, q cluster.ChangeConfig) (cluster.Config, error) {
 	return next, nil
 }
 
-// leads returns the group if the node leads it.
+// ledGroup returns the partition's group, or an error if the node is not its leader.
 func (n *node) leads(clusterID string, partition uint32) (*group, error) {
 	if err := n.member(clusterID); err != nil {
 		return nil, err
@@ -226,7 +226,7 @@ func (a *admin) TransferLeader(ctx context.Context, q cluster.TransferLeader) er
 		if i < 0 {
 			return cluster.ErrInvalid
 		}
-		if to := g.find(g.config().Voters[i]); to != nil && to.alive() && !to.node.draining && to.match+n.c.EntriesPerStep >= g.last { // else the transfer fails quietly
+		if to := g.find(g.config().Voters[i]); to != nil && to.alive() && !to.node.draining && to.match+n.c.EntriesPerStep >= g.last { // or fail silently
 			g.term++
 			to.match, to.term = g.last, g.term
 			g.leader = to

@@ -1,17 +1,12 @@
-// Package coordtest simulates the nodes of a cluster for tests of whoever drives
-// them: the coordinator's own and the operator's. Every node implements
-// cluster.Admin with the semantics of real Raft groups: configurations with an
-// index, changes that need a quorum, joint changes that are left by themselves,
-// learners that catch up over time, elections, nodes that stop, volumes that are
-// lost and replicas that are damaged. What it leaves out is the data: a group is
-// a log of so many entries and a number of bytes.
+// Package coordtest simulates cluster nodes for coordinator and operator tests. Each node implements cluster.Admin with
+// the semantics of real Raft groups: indexed configurations, changes that need a quorum, joint configurations that are
+// left automatically, learners that catch up over time, elections, stopped nodes, lost volumes and damaged replicas.
+// Data is not simulated; a group has only a log length and a size in bytes.
 //
-// Time passes in Steps. Step does one round of replication, elections and
-// configuration changes; Run does so in the background. Nothing else changes by
-// itself, so that a test with a seed replays.
+// Time advances in steps. Step runs one round of replication, elections and configuration changes, and Run calls it in
+// the background. Nothing else changes spontaneously, so seeded tests are deterministic.
 //
-// The simulation watches what is done to it and records what must not happen:
-// see Violations.
+// The simulation checks every operation against the safety invariants; see Violations.
 package coordtest
 
 import (
@@ -26,34 +21,33 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// Cluster is a set of simulated nodes by seat name. It is safe for concurrent
-// use.
+// Cluster is a set of simulated nodes, identified by member slot name. It is safe for concurrent use.
 type Cluster struct {
 	mu     sync.Mutex
 	now    time.Time
 	nodes  map[string]*node
 	groups map[groupKey]*group
-	// ids makes node IDs; they are random in form only.
+	// ids is the counter from which deterministic, random-looking node IDs are derived.
 	ids uint64
 
 	// EntriesPerStep is how many log entries a replica catches up in a Step;
 	// set it before use. Default 1000.
 	EntriesPerStep uint64
-	// Format is up to which format the builds of new nodes read; set it before use. SetBuild changes a node's.
+	// Format is the highest log format that new nodes can read; set it before use. SetBuild overrides it for one node.
 	Format int
-	// Faults may disturb calls; nil disturbs nothing. Set it before use.
+	// Faults, if not nil, injects faults into calls. Set it before use.
 	Faults Faults
 
 	// RestoreSteps is how many Steps a node takes to load a backup; set it before use.
 	RestoreSteps int
 
-	giveUp     string // see GiveUp
-	created    int    // replicas made by CreateReplica
+	giveUp     string // see ExpectReplacement
+	created    int    // number of replicas created by CreateReplica
 	violations []string
 	late       []func() // calls that arrive in a later Step
 }
 
-// groupKey names a group: a cluster that never started may have left another.
+// groupKey identifies a group. It includes the cluster ID because an abandoned bootstrap may leave groups behind.
 type groupKey struct {
 	clusterID string
 	partition uint32
@@ -72,8 +66,8 @@ type node struct {
 	diskTotal  uint64
 	diskFree   uint64
 	memory     uint64
-	format     int    // that it can read
-	users      uint64 // revision of those in force there
+	format     int    // highest format that the node can read
+	users      uint64 // revision of the applied user list
 	restore    restore
 	keyLoad    []uint32
 }
@@ -86,7 +80,7 @@ func New() *Cluster {
 	}
 }
 
-// Now returns the simulated time. It goes on by StepTime with every Step.
+// Now returns the simulated time, which each Step advances by StepTime.
 func (c *Cluster) Now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -96,8 +90,8 @@ func (c *Cluster) Now() time.Time {
 // StepTime is how much simulated time a Step takes.
 const StepTime = 100 * time.Millisecond
 
-// AddNode starts an empty node at a seat. A node that is there already is left
-// alone, and started if it was stopped.
+// AddNode starts an empty node in a member slot. If the slot already has a node, AddNode only restarts it if it is
+// stopped.
 func (c *Cluster) AddNode(seat, zone string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -117,7 +111,7 @@ func (c *Cluster) newNode(seat, zone string) *node {
 	}
 }
 
-// mix makes the IDs of successive nodes unlike each other (splitmix64).
+// mix scrambles x (splitmix64), so that successive node IDs look unrelated.
 func mix(x uint64) uint64 {
 	x *= 0x9e3779b97f4a7c15
 	x ^= x >> 30
@@ -127,8 +121,8 @@ func mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// RemoveNode deletes the node at a seat and its volume, as an operator deletes a
-// pod and its claim. It is a violation when a group still counts on the node.
+// RemoveNode deletes a node and its volume, as the operator deletes a pod and its claim. It records a violation if a
+// group still depends on the node.
 func (c *Cluster) RemoveNode(seat string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -141,21 +135,21 @@ func (c *Cluster) RemoveNode(seat string) {
 	}
 }
 
-// Stop makes the node silent; its volume stays.
+// Stop stops the node but keeps its volume.
 func (c *Cluster) Stop(seat string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.nodes[seat].up = false
 }
 
-// Start brings a stopped node back.
+// Start restarts a stopped node.
 func (c *Cluster) Start(seat string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.nodes[seat].start()
 }
 
-// Undrain makes a drained node take leaderships again, as a restart does.
+// Undrain makes a drained node eligible for leadership again, as a restart does.
 func (c *Cluster) Undrain(seat string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -168,15 +162,15 @@ func (n *node) start() {
 	}
 }
 
-// GiveUp says that the copies at a seat will go on purpose: groups that do without
-// them beforehand are no violation.
+// ExpectReplacement declares that a slot's volume will be deleted deliberately, so removing its replicas from their
+// groups is not a violation.
 func (c *Cluster) GiveUp(seat string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.giveUp = seat
 }
 
-// LoseVolume replaces the node at a seat by an empty one with another identity.
+// LoseVolume replaces the node in a slot with an empty node that has a new ID.
 func (c *Cluster) LoseVolume(seat string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -192,7 +186,7 @@ func (n *node) dropVolume() {
 	}
 }
 
-// Outdate makes a replica wait for a newer build of its node.
+// Outdate marks a replica as waiting for its node to be upgraded.
 func (c *Cluster) Outdate(seat string, partition uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -201,15 +195,15 @@ func (c *Cluster) Outdate(seat string, partition uint32) {
 	}
 }
 
-// SetBuild says up to which format the build at a seat reads, and which users are in force there.
+// SetBuild sets the highest format that a node can read and the revision of its user list.
 func (c *Cluster) SetBuild(seat string, format int, users uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.nodes[seat].format, c.nodes[seat].users = format, users
 }
 
-// Damage makes the node refuse its replica of a partition, as after bit rot in
-// its log. It does nothing when the node has none.
+// Damage quarantines the node's replica of a partition, as if its log were corrupt. It does nothing if the node has no
+// such replica.
 func (c *Cluster) Damage(seat string, partition uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -218,7 +212,7 @@ func (c *Cluster) Damage(seat string, partition uint32) {
 	}
 }
 
-// DamageBeginning does what Damage does, and the node has lost which replica it was.
+// DamageIdentity is like Damage, but the replica's ID is lost as well.
 func (c *Cluster) DamageBeginning(seat string, partition uint32) {
 	c.Damage(seat, partition)
 	c.mu.Lock()
@@ -228,7 +222,7 @@ func (c *Cluster) DamageBeginning(seat string, partition uint32) {
 	}
 }
 
-// SetRoom sets what a node reports of its disk and memory, in bytes.
+// SetCapacity sets the disk and memory sizes that a node reports, in bytes.
 func (c *Cluster) SetRoom(seat string, diskTotal, diskFree, memoryLimit uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -258,21 +252,21 @@ func (c *Cluster) SetBytes(partition uint32, bytes uint64) {
 	}
 }
 
-// SetLoad sets what a node reports of its clients' keys.
+// SetLoad sets the key access rates that a node reports.
 func (c *Cluster) SetLoad(seat string, load []uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.nodes[seat].keyLoad = load
 }
 
-// Created returns how many replicas were made by CreateReplica so far.
+// Created returns the number of replicas created by CreateReplica so far.
 func (c *Cluster) Created() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.created
 }
 
-// NodeID returns the identity of the node at a seat; empty if there is none.
+// NodeID returns the ID of the node in a slot, or "" if there is none.
 func (c *Cluster) NodeID(seat string) cluster.NodeID {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -282,7 +276,7 @@ func (c *Cluster) NodeID(seat string) cluster.NodeID {
 	return ""
 }
 
-// Step lets time pass: late calls arrive, then every group does one round.
+// Step advances time, delivers delayed calls, and runs one round of every group.
 func (c *Cluster) Step() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -304,8 +298,7 @@ func (c *Cluster) step() {
 	}
 }
 
-// Run does a Step every interval until ctx ends, and keeps the simulated time at
-// the real one.
+// Run calls Step every interval until ctx is done, and keeps the simulated time equal to real time.
 func (c *Cluster) Run(ctx context.Context, interval time.Duration) {
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
@@ -322,6 +315,5 @@ func (c *Cluster) Run(ctx context.Context, interval time.Duration) {
 	}
 }
 
-// Dial returns the admin service of the node at a seat; for
-// coordinator.Config.Dial.
+// Dial returns an admin client for the node in a slot. It can be used as coordinator.Config.Dial.
 func (c *Cluster) Dial(seat coordinator.Seat) cluster.Admin { return &admin{c: c, seat: seat.Name} }

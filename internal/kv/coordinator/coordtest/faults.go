@@ -1,17 +1,17 @@
 package coordtest
 
-// Fault is what happens to a call on its way.
+// Fault is a failure injected into a call.
 type Fault int
 
-// The faults.
+// The kinds of Fault.
 const (
 	FaultNone       Fault = iota
 	FaultLost             // the call never arrives; the caller sees a timeout
-	FaultAnswerLost       // it arrives, and the answer is lost
+	FaultAnswerLost       // the call arrives, but the response is lost
 	FaultLate             // the caller sees a timeout, and the call arrives in a later Step
 	FaultSlow             // a Step passes before it arrives
 )
 
-// Faults decides what happens to a call: the name is that of a method of
-// cluster.Admin. It is called with the cluster locked and must not use it.
+// Faults chooses the fault for a call, given the name of the cluster.Admin method. It runs with the cluster locked and
+// must not call the cluster's methods.
 type Faults func(seat, call string) Fault

@@ -7,35 +7,35 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// group is the truth about one partition.
+// group is the actual state of one partition's Raft group.
 type group struct {
 	c         *Cluster
 	key       groupKey
-	history   []cluster.Config // every configuration, by rising index; the last is in force or about to be
-	last      uint64           // of the leader's log
-	committed uint64           // what was acknowledged
-	applied   int              // index into history of the configuration in force
+	history   []cluster.Config // all configurations in index order; the last may be pending
+	last      uint64           // last index of the leader's log
+	committed uint64           // commit index
+	applied   int              // index into history of the active configuration
 	term      uint64
-	leader    *replica // nil in an election
+	leader    *replica // nil during an election
 	replicas  []*replica
 	bytes     uint64
-	births    []birth // by splits, in order
-	splitting *split  // proposed, and not yet agreed on
+	births    []birth // committed splits, in order
+	splitting *split  // proposed but not yet committed
 }
 
-// replica is one copy, on a volume that may be gone.
+// replica is a simulated replica. It stays in its group's list after its volume is gone.
 type replica struct {
 	g        *group
 	id       uint64
 	node     *node
 	state    cluster.ReplicaState
 	term     uint64
-	match    uint64 // of its log on its volume
+	match    uint64 // last index of its durable log
 	conf     int    // index into history of the configuration it knows
 	gone     bool   // deleted, or its volume is lost
-	splits   int    // of the group that it has done
-	snapshot bool   // is sent one, since it is far behind
-	// outdated is what the node's build cannot execute.
+	splits   int    // number of the group's splits that it has applied
+	snapshot bool   // it is far behind and is receiving a snapshot
+	// outdated describes the entry that the node's version cannot apply.
 	outdated string
 }
 
@@ -50,7 +50,7 @@ func (c *Cluster) sortedGroups() []*group {
 	return out
 }
 
-// initialGroup returns the group that Initial of a map starts.
+// initialGroup returns the group bootstrapped by m.Initial, creating it if necessary.
 func (c *Cluster) initialGroup(m *cluster.Map, partition uint32) *group {
 	key := groupKey{m.ClusterID, partition}
 	if g := c.groups[key]; g != nil {
@@ -66,16 +66,15 @@ func (c *Cluster) initialGroup(m *cluster.Map, partition uint32) *group {
 
 func (g *group) config() *cluster.Config { return &g.history[g.applied] }
 
-// pending tells whether a change is proposed and not yet in force.
+// pending reports whether a configuration change is proposed but not yet applied.
 func (g *group) pending() bool { return g.applied < len(g.history)-1 }
 
-// alive tells whether the replica takes part: it is there, sound, and its node
-// runs.
+// alive reports whether the replica exists and is running on a running node.
 func (r *replica) alive() bool {
 	return !r.gone && r.node.up && r.state == cluster.ReplicaRunning
 }
 
-// name is how configurations name the replica.
+// name returns the replica's identity in a configuration.
 func (r *replica) name() cluster.Replica { return cluster.Replica{ID: r.id, Node: r.node.id} }
 
 func (g *group) find(name cluster.Replica) *replica {
@@ -87,8 +86,8 @@ func (g *group) find(name cluster.Replica) *replica {
 	return nil
 }
 
-// quorum tells whether a majority of the voters, and of the old ones in a joint
-// configuration, satisfies ok.
+// quorum reports whether a majority of the voters satisfies ok. In a joint configuration, a majority of the outgoing
+// voters must as well.
 func quorum(c *cluster.Config, ok func(cluster.Replica) bool) bool {
 	majority := func(list []cluster.Replica) bool {
 		n := 0
@@ -109,8 +108,7 @@ func (g *group) quorumAlive() bool {
 	})
 }
 
-// step is one round: the leader is checked or elected, replicas catch up, what a
-// quorum has is committed, and changes of configuration come into force.
+// step runs one round: it checks or elects the leader, replicates, commits, and applies configuration changes.
 func (g *group) step() {
 	if g.leader != nil && (!g.leader.alive() || !g.quorumAlive() || !isVoter(g.config(), g.leader)) {
 		g.leader = nil
@@ -145,15 +143,14 @@ func (g *group) elect() {
 	if best.match < g.committed {
 		g.c.violate("partition %d: leader %d has %d entries of %d acknowledged ones", g.key.partition, best.id, best.match, g.committed)
 	}
-	// What was not committed and the new leader does not have is gone, a change
-	// of configuration too.
+	// Uncommitted entries that the new leader lacks are lost, including configuration changes.
 	for g.pending() && g.history[len(g.history)-1].Index > best.match {
 		g.history = g.history[:len(g.history)-1]
 	}
 	if g.splitting != nil && g.splitting.index > best.match {
 		g.splitting = nil
 	}
-	g.last = best.match + 1 // the entry that begins a term
+	g.last = best.match + 1 // the new term's no-op entry
 	best.match = g.last
 }
 
@@ -165,7 +162,7 @@ func isMember(c *cluster.Config, r *replica) bool {
 	return isVoter(c, r) || slices.Contains(c.Learners, r.name())
 }
 
-// replicate brings every member that answers forward.
+// replicate advances the log of every reachable member.
 func (g *group) replicate() {
 	for _, r := range g.replicas {
 		if r.gone || !r.node.up || !isMember(g.config(), r) {
@@ -186,7 +183,7 @@ func (g *group) replicate() {
 	}
 }
 
-// learnConfig applies what the replica has of the committed history.
+// learnConfig applies the committed configuration changes in the replica's log.
 func (r *replica) learnConfig() {
 	for r.conf < r.g.applied && r.g.history[r.conf+1].Index <= r.match {
 		r.conf++
@@ -208,20 +205,20 @@ func (g *group) commit() {
 	if g.splitting != nil && g.splitting.index <= g.committed {
 		g.split()
 	}
-	if c := g.config(); c.Joint() && !g.pending() { // is left by itself
+	if c := g.config(); c.Joint() && !g.pending() { // leave the joint configuration automatically
 		next := *c
 		next.Outgoing = nil
 		g.propose(next)
 	}
 }
 
-// apply brings the next configuration into force.
+// apply activates the next configuration.
 func (g *group) apply() {
 	g.applied++
 	c := g.config()
 	for _, r := range g.replicas {
 		r.learnConfig()
-		// A removed replica may hear of it or not; those with an even ID do.
+		// A removed replica may or may not learn of its removal. Here, those with even IDs do.
 		if !r.gone && r.node.up && r.state == cluster.ReplicaRunning && !isMember(c, r) && r.id%2 == 0 {
 			r.state = cluster.ReplicaRemoved
 			r.conf = g.applied

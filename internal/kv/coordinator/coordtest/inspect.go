@@ -7,8 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Placement returns, by partition of a cluster, the seats of the voters, the
-// leader's first.
+// Placement returns the member slots of each partition's voters, leader first.
 func (c *Cluster) Placement(clusterID string) [][]string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -34,8 +33,8 @@ func (c *Cluster) Placement(clusterID string) [][]string {
 	return out
 }
 
-// Unsettled returns what keeps the cluster from being at rest with copies
-// replicas of every partition on exactly the named seats; nil when it is.
+// ConvergenceProblems returns nil if the cluster is idle, consists only of the given member slots, and has the given
+// number of replicas of every partition. Otherwise it lists the differences.
 func (c *Cluster) Unsettled(clusterID string, seats []string, copies int) (problems []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -76,7 +75,7 @@ func (c *Cluster) Unsettled(clusterID string, seats []string, copies int) (probl
 	return problems
 }
 
-// Lost returns the partitions whose acknowledged writes are on no sound copy.
+// Lost returns the partitions that have no in-sync voter left.
 func (c *Cluster) Lost() (partitions []uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

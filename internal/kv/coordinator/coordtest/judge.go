@@ -8,10 +8,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-// Violations returns what was done to the cluster that must never be done,
-// besides what nodes themselves refuse: a replica deleted that its group counts
-// on, a good copy given up while another is missing, a worse spread of zones
-// than before, a group led by one that lacks acknowledged writes.
+// Violations returns the invariant violations recorded so far, excluding requests that the nodes reject themselves.
+// Examples are deleting a replica that its group depends on, removing an in-sync replica while another is missing,
+// reducing zone spread, and electing a leader that lacks acknowledged writes.
 func (c *Cluster) Violations() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -32,16 +31,15 @@ func (c *Cluster) newestMap(g *group) (m *cluster.Map) {
 	return m
 }
 
-// sound tells whether the replica is a copy with all that is committed, save
-// what counts as on its way, whether its node runs or not.
+// inSync reports whether the replica is intact and within the catch-up lag of the commit index, whether or not its node
+// is running.
 func (g *group) sound(name cluster.Replica) bool {
 	r := g.find(name)
 	return r != nil && r.state == cluster.ReplicaRunning && r.match+coordinator.DefaultCatchUpLag >= g.committed
 }
 
-// judgeChange holds a change of membership against I4: the number of sound
-// copies and the spread over zones do not drop below what they were and what the
-// newest map asks for.
+// checkConfigChange checks a membership change against invariant I4: neither the number of in-sync replicas nor the
+// zone spread may drop below both its previous value and what the newest map requires.
 func (c *Cluster) judgeChange(g *group, before, after *cluster.Config) {
 	m := c.newestMap(g)
 	active, zones := 0, map[string]bool{}
@@ -71,7 +69,7 @@ func (c *Cluster) judgeChange(g *group, before, after *cluster.Config) {
 	}
 }
 
-// without returns the configuration less the voter on the node at that seat.
+// without returns a copy of c without the voter in the given member slot.
 func (g *group) without(c *cluster.Config, seat string) *cluster.Config {
 	out := clone(*c)
 	out.Voters = slices.DeleteFunc(out.Voters, func(r cluster.Replica) bool { found := g.find(r); return found != nil && found.node.name == seat })
@@ -87,13 +85,13 @@ func (g *group) soundVoters(c *cluster.Config) (n int) {
 	return n
 }
 
-// judgeRemoval holds the deletion of a replica against I3.
+// checkReplicaRemoval checks the deletion of a replica against invariant I3: its data must be elsewhere.
 func (c *Cluster) judgeRemoval(r *replica) {
 	g := r.g
 	for i, config := range g.history[g.applied:] {
-		// Two coordinators can disagree for a moment: one adds an empty replica
-		// as a learner while the other deletes it. It holds nothing, counts for
-		// nothing, and is made anew; only the change under way names it.
+		// Two coordinators can briefly disagree: one adds an empty replica as a learner while the other deletes it.
+		// This is harmless, since the replica has no data or vote, appears only in the pending change, and will be
+		// recreated.
 		empty := r.state == cluster.ReplicaEmpty && i > 0 && !isVoter(&config, r)
 		if isMember(&config, r) && !empty {
 			c.violate("partition %d: replica %d was deleted and is a member of its group", g.key.partition, r.id)
@@ -107,7 +105,7 @@ func (c *Cluster) judgeRemoval(r *replica) {
 	}
 }
 
-// judgeSoleVoter holds a forced configuration against I1.
+// checkSoleVoter checks a forced configuration against invariant I1: no acknowledged write is lost.
 func (c *Cluster) judgeSoleVoter(r *replica) {
 	g := r.g
 	if r.match < g.committed {
@@ -118,7 +116,7 @@ func (c *Cluster) judgeSoleVoter(r *replica) {
 	}
 }
 
-// judgeRemovedNode holds the removal of a node against I3.
+// checkNodeRemoval checks the removal of a node against invariant I3: its data must be elsewhere.
 func (c *Cluster) judgeRemovedNode(n *node) {
 	for _, r := range n.replicas {
 		c.violate("%s was removed with replica %d of partition %d on it", n.name, r.id, r.g.key.partition)

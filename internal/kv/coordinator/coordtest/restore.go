@@ -2,30 +2,30 @@ package coordtest
 
 import "github.com/ringkv/ringkv/internal/kv/cluster"
 
-// restore is what a node knows of the backup that its first map speaks of.
+// restore is a node's progress in restoring the backup named in its initial map.
 type restore struct {
-	format  int          // of backups that the build reads
-	m       *cluster.Map // that is loaded; nil: none is
-	left    int          // Steps
+	format  int          // highest backup format that the node can read
+	m       *cluster.Map // the map being restored, or nil
+	left    int
 	problem *cluster.BackupProblem
-	other   bool // it loads something else than the other nodes
+	other   bool // the node restores different data from the others
 }
 
-// SetRestore says what the build at a seat can restore, and what keeps it from that; nil: nothing.
+// SetRestore sets the backup format that a node supports and, if not nil, a problem that blocks its restore.
 func (c *Cluster) SetRestore(seat string, format int, problem *cluster.BackupProblem) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.nodes[seat].restore.format, c.nodes[seat].restore.problem = format, problem
 }
 
-// RestoreOther makes a seat restore something else than the other nodes.
+// RestoreDifferentData makes a node restore different data from the other nodes.
 func (c *Cluster) RestoreOther(seat string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.nodes[seat].restore.other = true
 }
 
-// Serves tells whether clients of the node at a seat are served.
+// Serves reports whether the node in a slot serves client requests.
 func (c *Cluster) Serves(seat string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -39,7 +39,7 @@ func (n *node) beginRestore(m *cluster.Map) {
 	}
 }
 
-// load is a Step of a node that restores.
+// stepRestore advances the node's restore by one Step.
 func (n *node) load() {
 	if !n.up || n.restore.m == nil || n.restore.problem != nil {
 		return

@@ -7,7 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// split is the entry in a group's log that gives half of its slots to a new group.
+// split is a log entry that moves half of a group's hash slots to a new group.
 type split struct {
 	into  uint32
 	index uint64
@@ -23,7 +23,7 @@ func (a *admin) SplitPartition(ctx context.Context, q cluster.SplitPartition) er
 		c := g.config()
 		switch {
 		case q.Splits < len(g.births) || g.splitting != nil && g.splitting.into == q.Into:
-			return nil // done, or on its way
+			return nil // already done or in progress
 		case q.Splits > len(g.births) || int(q.Into) >= n.m.Count():
 			return cluster.ErrInvalid
 		case g.splitting != nil || g.pending() || c.Joint() || len(c.Learners) > 0:
@@ -37,8 +37,7 @@ func (a *admin) SplitPartition(ctx context.Context, q cluster.SplitPartition) er
 	})
 }
 
-// judgeSplit holds a split against what nodes need to know: each that has a copy must have heard of the new
-// partition.
+// checkSplit checks that the map of every live voter includes the child partition.
 func (c *Cluster) judgeSplit(g *group, into uint32) {
 	for _, r := range g.replicas {
 		if r.alive() && isVoter(g.config(), r) && int(into) >= r.node.m.Count() {
@@ -47,14 +46,14 @@ func (c *Cluster) judgeSplit(g *group, into uint32) {
 	}
 }
 
-// birth is a split that a majority has agreed on.
+// committedSplit is a split whose log entry is committed.
 type birth struct {
 	index  uint64
 	child  *group
 	voters []cluster.Replica
 }
 
-// split makes the new group.
+// split creates the child group.
 func (g *group) split() {
 	c := clone(*g.config())
 	c.Index = 1
@@ -77,8 +76,7 @@ func (g *group) split() {
 	child.leader = child.find(g.leader.name())
 }
 
-// applySplits makes the node's replicas of the groups that were split off, unless a snapshot took the place of the
-// entries that say so.
+// applySplits creates the node's replicas of child groups, unless a snapshot skipped the split entries.
 func (r *replica) applySplits() {
 	for r.splits < len(r.g.births) && r.g.births[r.splits].index <= r.match {
 		b := r.g.births[r.splits]

@@ -18,7 +18,8 @@ import (
 	"github.com/yuin/gopher-lua/ast"
 )
 
-// Runtime is what generated code calls for the operations that the virtual machine does not execute as Lua 5.1 does.
+// Runtime holds the functions that generated code calls for operations that the virtual machine does not execute as Lua
+// 5.1 does.
 type Runtime struct {
 	Concat *vm.LFunction // (a, b, ...) returns a .. b .. ...
 	Power  *vm.LFunction // (a, b) returns a ^ b
@@ -34,7 +35,7 @@ type Runtime struct {
 	Arithmetic map[string]func(a, b float64) float64
 }
 
-// Error is a program that is invalid or exceeds a limit.
+// Error describes a program that is invalid or exceeds a limit.
 type Error struct {
 	Line    int
 	Message string
@@ -64,7 +65,7 @@ func Compile(statements []ast.Stmt, chunk string, runtime *Runtime) (main *vm.Fu
 type unit struct {
 	chunk     string
 	runtime   *Runtime
-	variables map[string]*variable // the innermost visible one of each name
+	variables map[string]*variable // the innermost visible variable of each name
 	line      int                  // for the next instruction
 }
 

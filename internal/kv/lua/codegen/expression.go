@@ -12,7 +12,7 @@ import (
 type value struct {
 	constant vm.LValue
 	register int
-	// movable: the last instruction alone writes the result, so it can write to any other register instead.
+	// movable is set if only the last instruction writes the result, so that it can be retargeted to another register.
 	movable bool
 }
 
@@ -137,7 +137,7 @@ func (f *function) fold(operator string, left, right value) (value, bool) {
 	return value{constant: vm.LNumber(n)}, !math.IsNaN(n)
 }
 
-// concatenation makes one call of a chain a .. b .. c.
+// concatenation compiles a chain a .. b .. c into one call.
 func (f *function) concatenation(e *ast.StringConcatOpExpr) value {
 	base := f.pushValue(value{constant: f.runtime.Concat})
 	var rest ast.Expr
@@ -151,7 +151,7 @@ func (f *function) concatenation(e *ast.StringConcatOpExpr) value {
 	return value{register: base}
 }
 
-// push evaluates an expression into the next register, and returns that.
+// push evaluates an expression into the next register and returns that register.
 func (f *function) push(e ast.Expr) int {
 	r := f.free
 	v := f.evaluate(e)

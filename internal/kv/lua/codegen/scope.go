@@ -23,12 +23,12 @@ type variable struct {
 type block struct {
 	parent   *block
 	base     int  // the register of its first variable
-	count    int  // of its variables so far
-	captured bool // a closure uses one of them
+	count    int  // number of variables declared so far
+	captured bool // a closure captures one of its variables
 	loop     *loop
 }
 
-// loop is where break goes.
+// loop is the target of break statements.
 type loop struct {
 	base int // the register of the first variable inside it
 	exit label
@@ -62,7 +62,7 @@ func (f *function) leave() {
 	f.locals, f.free, f.block = f.locals[:b.base], b.base, b.parent
 }
 
-// declare makes variables of the registers that follow those in scope.
+// declare binds names to the registers that follow the variables in scope.
 func (f *function) declare(names ...string) {
 	for _, name := range names {
 		if len(f.locals) == maxLocals {

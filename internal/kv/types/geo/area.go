@@ -8,7 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
-// area is what is looked for: a circle or a rectangle.
+// area is the region to search, a circle or a rectangle.
 type area struct {
 	center        point
 	radius        float64 // meters
@@ -16,7 +16,7 @@ type area struct {
 	width, height float64
 }
 
-// has returns how far a point is from the center, and whether it is in the area.
+// contains returns the distance from the center to p and reports whether p is in the area.
 func (a *area) has(p point) (meters float64, ok bool) {
 	if !a.isBox {
 		meters = distance(a.center, p)
@@ -29,7 +29,7 @@ func (a *area) has(p point) (meters float64, ok bool) {
 	return distance(a.center, p), true
 }
 
-// reach returns how far the area goes from its center, in meters.
+// boundingRadius returns the radius in meters of the circle that encloses the area.
 func (a *area) reach() float64 {
 	if a.isBox {
 		return math.Sqrt(times(a.width, a.width)+times(a.height, a.height)) / 2
@@ -37,18 +37,18 @@ func (a *area) reach() float64 {
 	return a.radius
 }
 
-// span is a range of scores, without the last.
+// span is a half-open range of scores.
 type span struct{ from, to uint64 }
 
-// spans returns ranges of scores that have all of the area, and not much more: those of a few cells
-// of a grid that is as fine as possible.
+// spans returns score ranges that cover the area. They correspond to a few cells of the finest possible grid, so they
+// include little else.
 func (a *area) spans() []span {
-	// A little more, for what was rounded.
+	// Add a margin for rounding errors.
 	angle := times(a.reach()/earthRadius, 1+1e-9) + 1e-9
 	up := degrees(angle)
 	south, north := max(-maxLatitude, a.center.latitude-up), min(maxLatitude, a.center.latitude+up)
 	west, east := -maxLongitude, maxLongitude
-	// The circles of latitude are shorter far from the equator, so the same way goes further around.
+	// Circles of latitude shrink toward the poles, so the same distance spans more degrees of longitude.
 	if far := math.Abs(a.center.latitude) + up; far < 89 {
 		if aside := up / cosine(radians(far)); aside < maxLongitude {
 			west, east = a.center.longitude-aside, a.center.longitude+aside
@@ -66,13 +66,13 @@ func (a *area) spans() []span {
 	return joined(cells(out, west, east, south, north))
 }
 
-// edge has the points at the greatest longitude and latitude, which are beyond the last cell.
+// edgeSpan covers points at the maximum longitude or latitude, whose scores are past the last cell.
 var edge = span{1 << (2 * coordinateBits), math.MaxUint64}
 
-// mostCells is how many there are in one direction.
+// maxCellsPerAxis limits the number of covering cells in each direction.
 const mostCells = 3
 
-// cells adds the spans of the cells that cover a rectangle.
+// appendCoveringSpans appends the spans of the cells that cover a rectangle.
 func cells(out []span, west, east, south, north float64) []span {
 	for bits := coordinateBits; ; bits-- {
 		last := uint32(1)<<bits - 1
@@ -95,7 +95,7 @@ func cells(out []span, west, east, south, north float64) []span {
 	}
 }
 
-// joined returns the spans in order, without overlaps.
+// mergeSpans sorts spans and merges those that overlap or touch.
 func joined(spans []span) []span {
 	slices.SortFunc(spans, func(a, b span) int {
 		if a.from < b.from {
@@ -114,17 +114,17 @@ func joined(spans []span) []span {
 	return out
 }
 
-// place is a member that was found.
+// match is a member found by a search.
 type place struct {
-	member []byte // in the store's memory
+	member []byte // aliases the store's memory
 	score  float64
 	point
 	meters float64
-	cell   int // see order
+	cell   int // index into neighborCells; see sortByCell
 }
 
-// find returns the members of a set that are in the area; at most so many, if limit is above 0. It ends early
-// where that takes too long: see Context.TakesLong.
+// find returns the members of set that are in the area, up to limit if it is positive. It stops early if the context
+// defers the command as too slow.
 func (a *area) find(c *command.Context, set *keyspace.SortedSet, limit int) (found []place) {
 	looked := 0
 	for _, s := range a.spans() {

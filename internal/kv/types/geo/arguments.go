@@ -6,7 +6,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// unit is how many meters one has.
+// unit is a unit of length, expressed in meters.
 type unit float64
 
 func unitArg(arg []byte, r *command.Reply) (unit, bool) {
@@ -24,7 +24,7 @@ func unitArg(arg []byte, r *command.Reply) (unit, bool) {
 	return 0, false
 }
 
-// lengthArg reads a length that is not negative.
+// lengthArg parses a non-negative length.
 func lengthArg(arg []byte, what, negative string, r *command.Reply) (float64, bool) {
 	f, fits, ok := command.ParseFloat(arg)
 	switch {
@@ -38,7 +38,7 @@ func lengthArg(arg []byte, what, negative string, r *command.Reply) (float64, bo
 	return 0, false
 }
 
-// pointArgs reads a longitude and a latitude.
+// pointArgs parses a longitude and a latitude.
 func pointArgs(args [][]byte, r *command.Reply) (p point, ok bool) {
 	for i, to := range []*float64{&p.longitude, &p.latitude} {
 		f, fits, ok := command.ParseFloat(args[i])
@@ -55,33 +55,33 @@ func pointArgs(args [][]byte, r *command.Reply) (p point, ok bool) {
 	return p, true
 }
 
-// search is what GEOSEARCH and its older forms ask for.
+// search holds the parsed arguments of GEOSEARCH and its older variants.
 type search struct {
 	area
 	unit unit
-	// member is at whose place the center is; nil: area has it.
+	// member, if not nil, is the member whose position is the center.
 	member []byte
 
 	withCoordinates, withDistance, withHash bool
 
-	limit    int64 // 0: none
-	any      bool  // the first ones that are found
+	limit    int64 // 0 means no limit
+	any      bool  // stop at the first limit matches
 	sorted   bool
 	farFirst bool
 
-	store     []byte // the key that gets the result; nil: the client does
-	distances bool   // as scores there
+	store     []byte // destination key; nil to reply with the result
+	distances bool   // store distances as the scores
 }
 
-// form is how the options of a command differ from those of others.
+// searchSyntax describes the options that a search command accepts.
 type form struct {
-	name   string // in messages
-	shapes bool   // where and how far are options, too: GEOSEARCH
-	stores bool   // STORE and STOREDIST name a key: GEORADIUS
-	result bool   // there is a key for the result: GEOSEARCHSTORE
+	name   string // for error messages
+	shapes bool   // center and shape are options, as in GEOSEARCH
+	stores bool   // STORE and STOREDIST take a key, as in GEORADIUS
+	result bool   // the destination is positional, as in GEOSEARCHSTORE
 }
 
-// parse reads all options, or adds the error reply.
+// parse parses all options. On failure it writes an error reply.
 func (s *search) parse(args [][]byte, f form, r *command.Reply) bool {
 	hasPlace, hasRadius := false, false
 	for i := 0; i < len(args); i++ {
@@ -143,7 +143,7 @@ func (s *search) parse(args [][]byte, f form, r *command.Reply) bool {
 	return s.fits(f, hasPlace || s.member != nil, hasRadius || s.isBox, r)
 }
 
-// fits checks options that depend on each other.
+// validate checks the options for consistency. On failure it writes an error reply.
 func (s *search) fits(f form, hasCenter, hasShape bool, r *command.Reply) bool {
 	problem := ""
 	switch {
@@ -162,7 +162,7 @@ func (s *search) fits(f form, hasCenter, hasShape bool, r *command.Reply) bool {
 	return false
 }
 
-// parseRadius reads a radius and its unit.
+// parseRadius parses a radius and its unit.
 func (s *search) parseRadius(args [][]byte, r *command.Reply) (ok bool) {
 	radius, ok := lengthArg(args[0], "radius", "radius", r)
 	if !ok {
@@ -173,7 +173,7 @@ func (s *search) parseRadius(args [][]byte, r *command.Reply) (ok bool) {
 	return ok
 }
 
-// parseBox reads a width, a height and their unit.
+// parseBox parses a width, a height and their unit.
 func (s *search) parseBox(args [][]byte, r *command.Reply) (ok bool) {
 	width, ok := lengthArg(args[0], "width", "height or width", r)
 	if !ok {

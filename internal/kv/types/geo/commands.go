@@ -56,7 +56,7 @@ func add(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Int(int64(changed))
 }
 
-// addCoordinate adds a number with up to 17 digits after the point.
+// addCoordinate appends a number with up to 17 decimal places.
 func addCoordinate(r *command.Reply, f float64) {
 	text := strconv.AppendFloat(make([]byte, 0, 32), f, 'f', 17, 64)
 	for text[len(text)-1] == '0' {
@@ -182,7 +182,7 @@ func aroundMember(stores bool) func(c *command.Context, args [][]byte, r *comman
 	}
 }
 
-// run looks for members of a set.
+// run executes the search, and replies with or stores the result.
 func (s *search) run(c *command.Context, set *keyspace.SortedSet, r *command.Reply) {
 	var found []place
 	if set.Len() > 0 {
@@ -205,7 +205,7 @@ func (s *search) run(c *command.Context, set *keyspace.SortedSet, r *command.Rep
 	s.reply(found, r)
 }
 
-// inOrder returns as many of the members in the area as are wanted.
+// orderedMatches returns the members in the area, in reply order and truncated to the limit.
 func (s *search) inOrder(c *command.Context, set *keyspace.SortedSet) []place {
 	atOnce := 0
 	if s.any {
@@ -257,7 +257,7 @@ func (s *search) reply(found []place, r *command.Reply) {
 	}
 }
 
-// keep puts what was found into a new sorted set.
+// storeResult replaces the destination key with a sorted set of the matches.
 func (s *search) keep(c *command.Context, found []place, r *command.Reply) {
 	result := keyspace.OpenSortedSet(c.Store, s.store, store.Item{})
 	for _, p := range found {

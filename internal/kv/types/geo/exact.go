@@ -2,19 +2,19 @@ package geo
 
 import "math"
 
-// Commands that store distances run on every replica, and all must come to the same, whatever their
-// processors. A compiler may join a product and a sum into one operation, which rounds once instead
-// of twice, unless the product is converted. Package math is not written like that; this is.
+// Commands that store distances run on every replica and must compute identical results on any CPU. The compiler may
+// fuse a multiplication and an addition into one operation that rounds only once, unless the product is explicitly
+// converted. Package math does not prevent that, so this file provides its own trigonometric functions.
 
-// times multiplies, and rounds at once.
+// mul returns a*b, rounded so that it cannot be fused with an addition.
 func times(a, b float64) float64 { return float64(a * b) }
 
 func radians(degrees float64) float64 { return times(degrees, math.Pi/180) }
 
-// Pi has more digits than fit into a number: these are the next ones.
+// piLow is the difference between pi and its float64 approximation.
 const restOfPi = 1.2246467991473532e-16
 
-// sine of -pi to pi.
+// sine returns sin(x) for x in [-pi, pi].
 func sine(x float64) float64 {
 	switch {
 	case x < 0:
@@ -23,24 +23,24 @@ func sine(x float64) float64 {
 		x = math.Pi - x + restOfPi
 	}
 	square, sum := times(x, x), 1.0
-	for n := 22.0; n > 0; n -= 2 { // x - x^3/3! + x^5/5! - ..., from the smallest term on
+	for n := 22.0; n > 0; n -= 2 { // Taylor series x - x^3/3! + x^5/5! - ..., smallest term first
 		sum = 1 - times(square, sum)/(n*(n+1))
 	}
 	return times(x, sum)
 }
 
-// cosine of -pi/2 to pi/2.
+// cosine returns cos(x) for x in [-pi/2, pi/2].
 func cosine(x float64) float64 { return sine(math.Pi/2 - math.Abs(x) + restOfPi/2) }
 
-// arcSine of 0 to 1.
+// arcSine returns asin(x) for x in [0, 1].
 func arcSine(x float64) float64 {
 	factor := 1.0
-	for x > 0.25 { // the sine of half the angle
+	for x > 0.25 { // reduce with the half-angle formula
 		x /= math.Sqrt(times(2, 1+math.Sqrt(times(1-x, 1+x))))
 		factor *= 2
 	}
 	square, sum := times(x, x), 1.0
-	for n := 27.0; n > 0; n -= 2 { // x + 1/2 x^3/3 + 1/2 3/4 x^5/5 + ..., each term by the one before
+	for n := 27.0; n > 0; n -= 2 { // Taylor series x + 1/2 x^3/3 + 1/2 3/4 x^5/5 + ..., in nested form
 		sum = 1 + times(times(square, sum), n*n/((n+1)*(n+2)))
 	}
 	return times(factor, times(x, sum))

@@ -24,7 +24,7 @@ func TestAnglesAreExact(t *testing.T) {
 	}
 }
 
-// TestNothingInTheAreaIsOverlooked compares a search of some spans with a look at every member.
+// Searching only the covering spans must find as many members as testing every member.
 func TestNothingInTheAreaIsOverlooked(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	anywhere := func() point {

@@ -6,15 +6,15 @@ import (
 	"slices"
 )
 
-// Redis looks through nine cells of a grid, one after the other. Clients see that in replies that are
-// not sorted by distance, so these have the same order here.
+// Redis searches nine grid cells in a fixed order, which is visible in replies that are not sorted by distance. This
+// file reproduces that order.
 
-// nineCells are the one with the center and those around it, in steps to the east and to the north.
+// neighborCells lists the center cell and its eight neighbors as offsets, in the order that Redis searches them.
 var nineCells = [...]struct{ east, north int32 }{
 	{0, 0}, {0, 1}, {0, -1}, {1, 0}, {-1, 0}, {1, 1}, {-1, 1}, {1, -1}, {-1, -1},
 }
 
-// order sorts what was found by cells; within one it stays as it is.
+// sortByCell stably sorts matches by cell.
 func (a *area) order(found []place) {
 	bits := a.gridBits()
 	if bits > 1 && !a.isInNineCells(bits) {
@@ -33,14 +33,14 @@ func (a *area) order(found []place) {
 	slices.SortStableFunc(found, func(a, b place) int { return cmp.Compare(a.cell, b.cell) })
 }
 
-// cell returns the column and the row of the center in a grid of 2^bits of both.
+// cell returns the column and row of the center in a grid of 2^bits by 2^bits cells.
 func (a *area) cell(bits int) (x, y int32) {
 	return int32(scale(a.center.longitude, maxLongitude, bits)), int32(scale(a.center.latitude, maxLatitude, bits))
 }
 
-// gridBits returns how fine the grid is for so large an area.
+// gridBits returns the grid resolution for an area of this size.
 func (a *area) gridBits() int {
-	const halfAround = 20037726.37 // meters, on the map
+	const halfAround = 20037726.37 // half the projected map's width, in meters
 	reach := a.reach()
 	if reach == 0 {
 		return coordinateBits
@@ -49,7 +49,7 @@ func (a *area) gridBits() int {
 	for ; reach < halfAround; reach *= 2 {
 		bits++
 	}
-	for _, far := range []float64{66, 80} { // towards the poles a cell has fewer meters
+	for _, far := range []float64{66, 80} { // cells are narrower near the poles
 		if math.Abs(a.center.latitude) > far {
 			bits--
 		}
@@ -57,7 +57,7 @@ func (a *area) gridBits() int {
 	return max(1, min(bits, coordinateBits))
 }
 
-// isInNineCells tells whether the area does not go beyond the cells around that of the center.
+// fitsNeighborCells reports whether the center cell and its neighbors cover the area.
 func (a *area) isInNineCells(bits int) bool {
 	aside, up := a.radius, a.radius
 	if a.isBox {
@@ -69,8 +69,8 @@ func (a *area) isInNineCells(bits int) bool {
 	return reaches(x, bits, maxLongitude, a.center.longitude, aside) && reaches(y, bits, maxLatitude, a.center.latitude, up)
 }
 
-// reaches tells whether the cells before and behind one have what is so far from a coordinate. Behind
-// the last comes the first.
+// neighborsCover reports whether a cell and its two neighbors along one axis cover from-delta to from+delta. The axis
+// wraps around.
 func reaches(cell int32, bits int, most, from, far float64) bool {
 	last := int32(1)<<bits - 1
 	size := 2 * most / float64(last+1)

@@ -2,15 +2,15 @@ package geo
 
 import "math"
 
-// A position is kept as the score of a member: 26 bits of the latitude and 26 of the longitude, one
-// of each in turn, the longitude first. So what is near each other mostly has scores that are.
+// A position is stored as a member's score, which interleaves 26 bits of longitude and 26 bits of latitude, longitude
+// first. Nearby points therefore usually have nearby scores.
 
 const (
 	coordinateBits = 26
 	maxLongitude   = 180.0
-	// maxLatitude is where the map of EPSG:3857 ends, which is a square.
+	// maxLatitude is the limit of the square Web Mercator projection, EPSG:3857.
 	maxLatitude = 85.05112878
-	// earthRadius is in meters, as Redis has it.
+	// earthRadius is the value in meters that Redis uses.
 	earthRadius = 6372797.560856
 )
 
@@ -21,20 +21,20 @@ func (p point) isValid() bool {
 	return math.Abs(p.longitude) <= maxLongitude && math.Abs(p.latitude) <= maxLatitude
 }
 
-// scale returns where a coordinate is between -most and most, in steps of which there are 2^bits.
+// quantize maps a coordinate in [-bound, bound] to one of 2^bits steps.
 func scale(coordinate, most float64, bits int) uint32 {
 	return uint32(times((coordinate+most)/(2*most), float64(uint64(1)<<bits)))
 }
 
-// score returns the bits of a point, of which the latitude goes up to a limit.
+// score returns the interleaved bits of p, scaling the latitude over [-limit, limit].
 func (p point) score(limit float64) uint64 {
 	return spread(scale(p.longitude, maxLongitude, coordinateBits))<<1 | spread(scale(p.latitude, limit, coordinateBits))
 }
 
-// scoreBits returns the bits of a score. Any number can be one, since ZADD takes it.
+// scoreBits converts a score to its bits. It clamps the score, because ZADD can store any number.
 func scoreBits(score float64) uint64 { return uint64(max(0, min(score, 1<<62))) }
 
-// pointOf returns the middle of what has a score.
+// pointOf returns the center of the cell that a score denotes.
 func pointOf(score float64) point {
 	bits := scoreBits(score)
 	return point{middle(gather(bits>>1), maxLongitude), middle(gather(bits), maxLatitude)}
@@ -47,7 +47,7 @@ func middle(step uint32, most float64) float64 {
 	return max(-most, min(most, (low+high)/2))
 }
 
-// spread puts a zero before each bit.
+// spread moves bit i of n to bit 2i.
 func spread(n uint32) uint64 {
 	x := uint64(n)
 	x = (x | x<<16) & 0x0000ffff0000ffff
@@ -57,7 +57,7 @@ func spread(n uint32) uint64 {
 	return (x | x<<1) & 0x5555555555555555
 }
 
-// gather returns every other bit.
+// gather is the inverse of spread. It ignores the odd bits.
 func gather(x uint64) uint32 {
 	x &= 0x5555555555555555
 	x = (x | x>>1) & 0x3333333333333333
@@ -67,7 +67,7 @@ func gather(x uint64) uint32 {
 	return uint32(x | x>>16)
 }
 
-// distance returns the meters between two points on a ball.
+// distance returns the great-circle distance between two points in meters.
 func distance(a, b point) float64 {
 	lonA, lonB := radians(a.longitude), radians(b.longitude)
 	v := sine((lonB - lonA) / 2)
@@ -80,15 +80,15 @@ func distance(a, b point) float64 {
 	return times(2*earthRadius, arcSine(min(1, math.Sqrt(x))))
 }
 
-// northward returns the meters between two latitudes.
+// latitudeDistance returns the distance between two latitudes in meters.
 func northward(a, b float64) float64 {
 	return times(earthRadius, math.Abs(radians(b)-radians(a)))
 }
 
-// letters are those of a geohash, as everybody writes it: 5 bits each.
+// geohashAlphabet is the standard base-32 geohash alphabet.
 const letters = "0123456789bcdefghjkmnpqrstuvwxyz"
 
-// geohash returns the 11 letters of a point, the last of which is always 0: there are only 52 bits.
+// geohash returns the 11-character geohash of p. The last character is always 0, because a score has only 52 bits.
 func (p point) geohash() []byte {
 	const poles = 90
 	bits := p.score(poles) << 3

@@ -20,7 +20,7 @@ func TestASearchHasOneCenterAndOneShape(t *testing.T) {
 	)
 }
 
-// TestWhatIsNotSortedComesAsInRedis: the cell of the center first, then those around it.
+// Unsorted results list the center cell first and then its neighbors, as in Redis.
 func TestWhatIsNotSortedComesAsInRedis(t *testing.T) {
 	catalogtest.Script(t,
 		"GEOADD k 45 65 near -135 85 beyond", ":2",

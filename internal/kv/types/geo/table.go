@@ -1,5 +1,5 @@
-// Package geo has the commands about places. They are members of a sorted set, whose scores say
-// where they are, so all commands about sorted sets work on them.
+// Package geo implements the geospatial commands. A geospatial index is a sorted set whose scores encode positions, so
+// all sorted set commands work on it.
 package geo
 
 import (
@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// format is that of the batches which may have these commands.
+	// format is the first batch format that supports these commands.
 	format = formats.Collections
 
 	shape   = "<FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> "
@@ -18,7 +18,7 @@ const (
 	work    = "O(N+log(M)) for N members near the search area and M in total"
 )
 
-// Commands are those about places.
+// Commands lists the geospatial commands.
 var Commands = []*command.Spec{
 	{
 		Name: "geoadd", Syntax: "key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]", Arity: -5, Format: format,
@@ -103,7 +103,7 @@ var Commands = []*command.Spec{
 	},
 }
 
-// keyAndStore are the keys of the older forms, whose options begin at an argument.
+// keyAndStore returns the key specs of the GEORADIUS variants, whose options start at argument begin.
 func keyAndStore(begin int) []command.KeySpec {
 	skip := map[string]int{"COUNT": 1}
 	return []command.KeySpec{
@@ -113,7 +113,7 @@ func keyAndStore(begin int) []command.KeySpec {
 	}
 }
 
-// What is stored is never more than what is searched.
+// storeLength bounds the size of the stored result by the size of the source.
 
 func storeLength(st *store.Store, args [][]byte) (key []byte, length int64) {
 	return args[1], lengthOf(st, args[2])

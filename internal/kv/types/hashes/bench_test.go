@@ -15,8 +15,8 @@ import (
 
 var largeHash = flag.Int("large-hash", 200_000, "fields of the largest hash that is measured")
 
-// BenchmarkHash shows what a command takes in hashes of different sizes: in one of 10,000,000
-// fields at most twice what it takes with 10,000.
+// BenchmarkHash measures commands on hashes of various sizes. With 10,000,000 fields, a command should take at most
+// twice as long as with 10,000.
 func BenchmarkHash(b *testing.B) {
 	for _, n := range []int{10, 10_000, *largeHash} {
 		c, r := catalogtest.NewContext(), new(command.Reply)

@@ -27,13 +27,13 @@ func pExpireAt(c *command.Context, args [][]byte, r *command.Reply) {
 	setExpiry(c, args, command.PXAT, "hpexpireat", r)
 }
 
-// What is replied for each field whose expiry is asked for or changed.
+// Per-field reply codes of the expiration commands.
 const (
 	noField      = -2
 	neverExpires = -1
-	conditionNot = 0 // the condition is not met
+	conditionNot = 0 // NX, XX, GT or LT prevented the change
 	changed      = 1
-	hasExpired   = 2 // the time is over already, so the field was deleted
+	hasExpired   = 2 // the time is in the past
 )
 
 func setExpiry(c *command.Context, args [][]byte, unit command.ExpireUnit, name string, r *command.Reply) {
@@ -65,7 +65,7 @@ func setExpiry(c *command.Context, args [][]byte, unit command.ExpireUnit, name 
 	h.Save()
 }
 
-// letExpire lets a field expire at a time, which may be over.
+// expireField sets a field's expiration time, or deletes the field if that time has passed. It returns the reply code.
 func letExpire(c *command.Context, h *keyspace.Hash, f keyspace.Field, at int64) int64 {
 	if at <= c.Now {
 		h.Delete(f.Name)
@@ -76,11 +76,11 @@ func letExpire(c *command.Context, h *keyspace.Hash, f keyspace.Field, at int64)
 	return changed
 }
 
-// maxExpireAt is the latest time at which Redis lets a field expire.
+// maxExpireAt is the latest field expiration time that Redis accepts.
 const maxExpireAt = 1<<46 - 1
 
-// fieldExpiry turns an expiry argument into milliseconds since the Unix epoch, or adds the
-// error reply. Other than that of a key it may be 0.
+// fieldExpiry converts an expiration argument to Unix milliseconds. Unlike a key's expiration, it may be 0. On failure
+// it writes an error reply.
 func fieldExpiry(c *command.Context, arg []byte, unit command.ExpireUnit, name string, r *command.Reply) (int64, bool) {
 	at, ok := command.IntArg(arg, r)
 	if !ok {
@@ -104,8 +104,8 @@ func fieldExpiry(c *command.Context, arg []byte, unit command.ExpireUnit, name s
 	return since + at, true
 }
 
-// condition takes the option that says which expiry times may be replaced, 0 standing for
-// never, from before the others.
+// parseCondition consumes an optional leading NX, XX, GT or LT. The returned function reports whether the expiration
+// time next may replace before, which is 0 if the field has no TTL.
 func condition(options [][]byte) (allow func(before, next int64) bool, rest [][]byte) {
 	switch option := options[0]; {
 	case command.Is(option, "NX"):
@@ -122,8 +122,8 @@ func condition(options [][]byte) (allow func(before, next int64) bool, rest [][]
 	return allow, options[1:]
 }
 
-// fieldNames reads FIELDS numfields field [field ...], or adds the error reply: notPositive for
-// a number that makes no sense.
+// fieldNames parses FIELDS numfields field [field ...]. On failure it writes an error reply, which is notPositive for
+// an invalid numfields.
 func fieldNames(args [][]byte, notPositive string, r *command.Reply) (names [][]byte, ok bool) {
 	if !command.Is(args[0], "FIELDS") {
 		r.Error("ERR Mandatory argument FIELDS is missing or not at the right position")
@@ -185,8 +185,8 @@ func pExpireTime(c *command.Context, args [][]byte, r *command.Reply) {
 	timeToLive(c, args, 0, 1, r)
 }
 
-// timeToLive answers for each field with the time from since to its expiry, in units of so many
-// milliseconds, rounded up.
+// timeToLive replies, for each field, with the time between since and its expiration, rounded up to a multiple of unit
+// milliseconds.
 func timeToLive(c *command.Context, args [][]byte, since, unit int64, r *command.Reply) {
 	h, ok := c.Hash(args[1], r)
 	if !ok {

@@ -87,8 +87,7 @@ func TestHGetExAndItsKin(t *testing.T) {
 	)
 }
 
-// TestWhatHasExpiredIsNotSeen by any command, in a small and in a large hash, before and after it
-// was deleted.
+// No command may return expired fields, in small or large hashes, before or after they are deleted.
 func TestWhatHasExpiredIsNotSeen(t *testing.T) {
 	for _, others := range []int{1, 2000} {
 		c := catalogtest.NewContext()
@@ -113,7 +112,7 @@ func TestWhatHasExpiredIsNotSeen(t *testing.T) {
 		require.Equal(t, ":1", run("HSETNX h over0 new"))
 		require.Equal(t, ":1", run("HDEL h over0"))
 		before := c.Store.Bytes()
-		for range 3 { // each deletes some
+		for range 3 { // each call deletes one batch
 			expire := catalogtest.Args("ringkv.expire h")
 			require.NoError(t, apply(c, expire))
 		}

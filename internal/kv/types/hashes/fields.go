@@ -19,7 +19,7 @@ func mSet(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 }
 
-// setFields puts the fields of HSET and tells how many are new.
+// setFields sets the fields of an HSET call and returns the number of new fields.
 func setFields(c *command.Context, args [][]byte, name string, r *command.Reply) (added int64, ok bool) {
 	if len(args)%2 != 0 {
 		r.Error(command.ArityError(name))
@@ -53,7 +53,7 @@ func setNX(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 }
 
-// putOne puts a field and saves the hash, if that may have one more.
+// putOne sets a field and saves the hash. If the hash is at its size limit, it writes an error reply and returns false.
 func putOne(h *keyspace.Hash, f keyspace.Field, r *command.Reply) bool {
 	if !r.HasRoom(h.AtMost(), 1) {
 		return false
@@ -77,8 +77,8 @@ func mGet(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 }
 
-// addValues adds the values of fields, null for those that there are not. It tells whether they
-// are not too long for a reply.
+// addValues appends the values of fields, with null for each missing field. It reports whether the reply is within the
+// size limit.
 func addValues(h *keyspace.Hash, names [][]byte, r *command.Reply) bool {
 	from := len(r.Buf)
 	r.Array(len(names))
@@ -90,7 +90,7 @@ func addValues(h *keyspace.Hash, names [][]byte, r *command.Reply) bool {
 	return true
 }
 
-// addValue adds the value of a field, or null, and returns the field.
+// addValue appends a field's value, or null if it is missing, and returns the field.
 func addValue(h *keyspace.Hash, name []byte, r *command.Reply) (f keyspace.Field, there bool) {
 	if f, there = h.Get(name); there {
 		r.Bulk(f.Value)

@@ -26,8 +26,8 @@ func getDel(c *command.Context, args [][]byte, r *command.Reply) {
 	h.Save()
 }
 
-// canReply tells whether the values of fields are not too long for a reply, or adds the error.
-// It must be known before one of them is changed.
+// canReply reports whether the values of the fields fit in a reply, and writes an error reply if not. It must be called
+// before any field is changed.
 func canReply(h *keyspace.Hash, names [][]byte, r *command.Reply) bool {
 	from := len(r.Buf)
 	if !addValues(h, names, r) {
@@ -93,21 +93,21 @@ func setEx(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Int(1)
 }
 
-// options are those of HGETEX and HSETEX, which may come in any order.
+// exOptions holds the options of HGETEX or HSETEX, which may appear in any order.
 type options struct {
-	name      string // of the command
-	otherwise string // the option that stands in place of a time
-	perField  int    // how many arguments each field has
+	name      string // command name
+	otherwise string // PERSIST or KEEPTTL, the alternative to an expiration time
+	perField  int    // 1 for HGETEX, 2 for HSETEX
 
 	expires  bool
 	expireAt int64
-	other    bool // otherwise was given
-	// ifNone and ifAll allow a change only if none of the fields is there, or all are.
+	other    bool
+	// ifNone (FNX) requires that none of the fields exists, and ifAll (FXX) that all do.
 	ifNone, ifAll bool
 	fields        [][]byte
 }
 
-// parse reads the options, or adds the error reply.
+// parse parses the options. On failure it writes an error reply.
 func (o *options) parse(c *command.Context, args [][]byte, r *command.Reply) bool {
 	for rest := args[2:]; len(rest) > 0; {
 		used := 0
@@ -143,8 +143,8 @@ func (o *options) parse(c *command.Context, args [][]byte, r *command.Reply) boo
 	return true
 }
 
-// takeFields reads FIELDS with all that belongs to it. It returns how many arguments that are, or
-// 0 after adding the error reply, as takeTime does.
+// parseFields parses the FIELDS clause and returns the number of arguments consumed. Like parseExpiry, it writes an
+// error reply and returns 0 on failure.
 func (o *options) takeFields(args [][]byte, r *command.Reply) int {
 	if o.fields != nil {
 		r.Error("ERR FIELDS keyword specified multiple times")
@@ -181,13 +181,13 @@ func (o *options) takeTime(c *command.Context, unit command.ExpireUnit, args [][
 	return 2
 }
 
-// oneTime is the error for several options about time.
+// conflictError writes the error reply for conflicting expiration options and returns 0.
 func (o *options) oneTime(r *command.Reply) int {
 	r.Error("ERR Only one of EX, PX, EXAT, PXAT or " + o.otherwise + " arguments can be specified")
 	return 0
 }
 
-// allow tells whether the condition is met.
+// allow reports whether the FNX or FXX condition, if any, holds.
 func (o *options) allow(h *keyspace.Hash) bool {
 	for i := 0; i < len(o.fields) && (o.ifNone || o.ifAll); i += 2 {
 		if _, there := h.Get(o.fields[i]); there != o.ifAll {

@@ -62,7 +62,7 @@ func TestNumbersInFieldsCount(t *testing.T) {
 	)
 }
 
-// TestOtherTypesAreRefused by every command, and left as they are.
+// Every hash command must reject a key of another type and leave it unchanged.
 func TestOtherTypesAreRefused(t *testing.T) {
 	c := catalogtest.NewContext()
 	require.Equal(t, "+OK", catalogtest.Run(t, c, "SET", "k", "v"))
@@ -105,7 +105,7 @@ func TestHashesAreKeptAsRedisWould(t *testing.T) {
 	require.Equal(t, "hashtable", encoding())
 }
 
-// TestAScanSeesEachFieldOnce in small and in large hashes, whatever is changed meanwhile.
+// A scan must return each field exactly once, in small and large hashes, while other fields are added and deleted.
 func TestAScanSeesEachFieldOnce(t *testing.T) {
 	for _, n := range []int{5, 3000} {
 		c := catalogtest.NewContext()
@@ -138,7 +138,7 @@ func TestAScanSeesEachFieldOnce(t *testing.T) {
 	)
 }
 
-// TestALongReplyIsRefused with words that say what to do, and nothing is changed.
+// A command whose reply is too large must fail without changing the hash.
 func TestALongReplyIsRefused(t *testing.T) {
 	c := catalogtest.NewContext()
 	value := make([]byte, command.MaxValueBytes)

@@ -44,7 +44,7 @@ func randomFields(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 }
 
-// drawing is random fields on their way into a reply that began at from.
+// sampleWriter writes random fields to a reply that starts at offset from.
 type drawing struct {
 	urn
 	withValues bool
@@ -52,8 +52,7 @@ type drawing struct {
 	from       int
 }
 
-// fields adds so many fields, each at most once; or if count is negative as many as that says,
-// of which some may come several times.
+// write appends up to count distinct fields or, if count is negative, -count fields that may repeat.
 func (d drawing) fields(count int64) {
 	n := int64(d.h.Len())
 	switch {
@@ -75,7 +74,7 @@ func (d drawing) fields(count int64) {
 	}
 }
 
-// shortest returns a lower bound of the bytes that one of count drawn fields takes.
+// minFieldBytes returns a lower bound on the reply size of each of count randomly drawn fields.
 func (d drawing) shortest(count int64) int {
 	return command.Shortest(count, d.h.Places(), func(place int) int {
 		switch f, lives := d.h.At(place); {
@@ -89,7 +88,7 @@ func (d drawing) shortest(count int64) int {
 	})
 }
 
-// few draws until it has so many different fields.
+// sampleByRejection draws fields until it has count distinct ones.
 func (d drawing) few(count int) {
 	seen := make(map[int]struct{}, count)
 	for len(seen) < count {
@@ -103,7 +102,7 @@ func (d drawing) few(count int) {
 	}
 }
 
-// many chooses so many of the n fields while it passes them (Knuth's algorithm S).
+// sampleByScan selects count of the n fields in a single pass (Knuth's Algorithm S).
 func (d drawing) many(count, n int) {
 	d.h.Each(func(f keyspace.Field) bool {
 		chosen := command.Below(rand.Uint64(), n) < count
@@ -122,7 +121,7 @@ func (d drawing) begin(count int64) {
 	d.r.Array(int(count))
 }
 
-// add tells whether the reply is not too long.
+// add appends a field and reports whether the reply is within the size limit.
 func (d drawing) add(f keyspace.Field) bool {
 	if d.withValues && d.r.Proto >= 3 {
 		d.r.Array(2)
@@ -134,10 +133,10 @@ func (d drawing) add(f keyspace.Field) bool {
 	return d.r.Fits(d.from, fewer)
 }
 
-// urn is a hash to draw fields from, each with the same chance. It must not be empty.
+// sampler draws fields uniformly at random from a non-empty hash.
 type urn struct {
 	h *keyspace.Hash
-	// living are the places of fields that have not expired, if those are few among the others.
+	// liveIndexes lists the unexpired fields. It is set only if most fields have expired.
 	living []int
 }
 
@@ -149,7 +148,7 @@ func newUrn(h *keyspace.Hash) urn {
 	return u
 }
 
-// draw returns a field and its place.
+// draw returns a random unexpired field and its index.
 func (u urn) draw() (place int, f keyspace.Field) {
 	if u.living != nil {
 		place = u.living[rand.IntN(len(u.living))]

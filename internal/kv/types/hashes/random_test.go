@@ -27,7 +27,7 @@ func TestRandomFieldsTakeTheOptionsOfRedis(t *testing.T) {
 	)
 }
 
-// TestFieldsHaveTheSameChance, however many are asked for, and however many others have expired.
+// Fields must be equally likely, regardless of the count and of how many other fields have expired.
 func TestFieldsHaveTheSameChance(t *testing.T) {
 	const living = 40
 	for _, over := range []int{0, 30, 300} {
@@ -57,7 +57,7 @@ func TestFieldsHaveTheSameChance(t *testing.T) {
 			require.Len(t, drawn, living)
 			wanted := float64(rounds*n) / living
 			for field, times := range drawn {
-				// Eight standard deviations, so that it fails once in 10^13 times.
+				// Allow eight standard deviations, for a false failure rate of about 1 in 10^13.
 				require.InDelta(t, wanted, times, 8*math.Sqrt(wanted), "%s of %d, %d over", field, count, over)
 			}
 		}

@@ -1,5 +1,4 @@
-// Package hashes has the commands about hashes and the fields in them, which may expire each for
-// itself.
+// Package hashes implements the hash commands, including per-field expiration.
 package hashes
 
 import (
@@ -9,13 +8,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
-// format is that of batches since which builds know hashes.
+// format is the first batch format that supports hashes.
 const format = formats.Collections
 
-// limited is how commands differ whose reply can become long.
+// replyLimitNote documents the reply size limit, which Redis does not have.
 var limited = "Replies are limited to " + strconv.Itoa(command.MaxReplyBytes>>20) + " MiB; use HSCAN for larger hashes."
 
-// whole is how commands differ that return all fields.
+// fieldOrderNote documents how commands that return all fields differ from Redis.
 var whole = "Fields are returned in insertion order while the hash is at most 1 KiB; Redis keeps that order for up to 512 fields " +
 	"of 64 bytes. " + limited
 
@@ -25,13 +24,13 @@ const (
 )
 
 const (
-	// writing are the flags of commands that may need memory, changing those of the others that write.
+	// allocFlags is for writes that may need memory, and writeFlags for other writes.
 	writing  = command.Write | command.DenyOOM | command.Fast
 	changing = command.Write | command.Fast
 	reading  = command.ReadOnly | command.Fast
 )
 
-// Commands are those about hashes.
+// Commands lists the hash commands.
 var Commands = []*command.Spec{
 	{
 		Name: "hset", Syntax: "key field value [field value ...]", Arity: -4, Format: format,
@@ -228,7 +227,7 @@ const (
 	times  = "EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds"
 )
 
-// expiring is a command that lets fields expire.
+// expireSpec returns the spec of a command that sets the expiration of fields.
 func expiring(name, time string, run runner, summary string) *command.Spec {
 	return &command.Spec{
 		Name: name, Syntax: "key " + time + " [NX | XX | GT | LT] " + fields, Arity: -6, Format: format,
@@ -242,7 +241,7 @@ func expiring(name, time string, run runner, summary string) *command.Spec {
 	}
 }
 
-// asking is a command that tells when fields expire.
+// ttlSpec returns the spec of a command that reads the expiration of fields.
 func asking(name string, run runner, summary string) *command.Spec {
 	return &command.Spec{
 		Name: name, Syntax: "key " + fields, Arity: -5, Format: format,

@@ -5,7 +5,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
-// fewer is what to do instead of asking for a reply that is too long.
+// replyTooLargeHint is the advice in the error for an oversized reply.
 const fewer = "read the hash with HSCAN, or ask for fewer fields"
 
 // HGETALL key

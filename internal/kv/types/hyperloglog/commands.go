@@ -10,7 +10,7 @@ const (
 	errDamaged   = "INVALIDOBJ Corrupted HLL object detected"
 )
 
-// open returns the counter that a key holds, or adds the error reply.
+// open returns the HyperLogLog stored at key. On failure it writes an error reply.
 func open(c *command.Context, key []byte, r *command.Reply) (it store.Item, ok bool) {
 	it, ok = c.String(key, r)
 	if ok && it.Exists() && !isCounter(it.Value) {
@@ -20,7 +20,7 @@ func open(c *command.Context, key []byte, r *command.Reply) (it store.Item, ok b
 	return it, ok
 }
 
-// takeKey adds to the sketch what a key has seen, or adds the error reply.
+// mergeKey merges the HyperLogLog stored at key into s. On failure it writes an error reply.
 func (s *sketch) takeKey(c *command.Context, key []byte, r *command.Reply) (it store.Item, ok bool) {
 	it, ok = open(c, key, r)
 	if !ok || !it.Exists() {
@@ -70,7 +70,8 @@ func add(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Int(1)
 }
 
-// addDense changes registers in place: most elements change none.
+// addDense implements PFADD for the dense encoding without decoding it. It copies the value only if a register changes,
+// which is rare.
 func addDense(c *command.Context, args [][]byte, it store.Item, r *command.Reply) {
 	var changed []byte
 	value := it.Value
@@ -111,7 +112,7 @@ func count(c *command.Context, args [][]byte, r *command.Reply) {
 			return
 		}
 	}
-	const together = 64 // registers that take as long as an element of others
+	const together = 64 // registers that cost as much as one collection element
 	if c.TakesLong((len(args) - 1) * registers / together) {
 		return
 	}

@@ -6,16 +6,18 @@ import (
 	"strings"
 )
 
-// A counter as Redis keeps it:
+// A HyperLogLog is stored in the Redis format: a header followed by dense or sparse registers.
 //
-//	+------+------+---------+----------------+
-//	| HYLL | form | 0  0  0 | estimate (LE)  |   the top bit of the estimate: it is out of date
-//	+------+------+---------+----------------+
-//	| registers of 6 bits, the lowest first  |   dense
-//	+----------------------------------------+
-//	| runs of equal registers                |   sparse:  00nnnnnn            n+1 zeros
-//	+----------------------------------------+            01nnnnnn nnnnnnnn   n+1 zeros
-//	                                                      1rrrrrnn            n+1 times r+1
+//	+------+----------+---------+---------------------+
+//	| HYLL | encoding | 0  0  0 | cached estimate, LE |
+//	+------+----------+---------+---------------------+
+//
+// The top bit of the estimate marks it as stale. The dense encoding packs 6-bit registers, least significant bit first.
+// The sparse encoding is a sequence of runs:
+//
+//	00nnnnnn            n+1 zero registers
+//	01nnnnnn nnnnnnnn   n+1 zero registers
+//	1rrrrrnn            n+1 registers of rank r+1
 const (
 	magic       = "HYLL"
 	dense       = 0
@@ -25,26 +27,26 @@ const (
 
 	registerBits = 6
 	denseBytes   = headerBytes + registers*registerBits/8
-	// longestSparse is the default of Redis' hll-sparse-max-bytes.
+	// maxSparseBytes is the default of the Redis setting hll-sparse-max-bytes.
 	longestSparse = 3000
 
-	shortZeros = 64    // that one byte can say
-	longZeros  = 16384 // that two can
+	shortZeros = 64    // one-byte opcode
+	longZeros  = 16384 // two-byte opcode
 	sameRanks  = 4
-	sparseRank = 32 // the highest rank of the sparse form
+	sparseRank = 32
 )
 
-// isCounter tells whether a string may be one, by its beginning and its length.
+// isHLL reports whether value has a valid HyperLogLog header and length.
 func isCounter(value []byte) bool {
 	return len(value) >= headerBytes && string(value[:4]) == magic && (value[4] == sparse || value[4] == dense && len(value) == denseBytes)
 }
 
-// estimateIn returns the estimate that a counter has with it, unless that is out of date.
+// cachedEstimate returns the estimate in the header and reports whether it is up to date.
 func estimateIn(value []byte) (estimate uint64, current bool) {
 	return binary.LittleEndian.Uint64(value[8:]), value[headerBytes-1]&outdated == 0
 }
 
-// read fills the sketch from a counter. It returns false if that is damaged.
+// decode fills s from an encoded HyperLogLog. It returns false if the encoding is corrupt.
 func (s *sketch) read(value []byte) bool {
 	body := value[headerBytes:]
 	if value[4] == dense {
@@ -66,11 +68,11 @@ func (s *sketch) read(value []byte) bool {
 	return at == registers
 }
 
-// run is some equal registers of the sparse form.
+// run is a sequence of equal registers in the sparse encoding.
 type run struct {
 	length int
 	rank   byte
-	long   bool // zeros in two bytes
+	long   bool // two-byte zero run
 }
 
 func nextRun(body *[]byte) (r run, ok bool) {
@@ -90,7 +92,7 @@ func nextRun(body *[]byte) (r run, ok bool) {
 	return r, true
 }
 
-// rankAt returns a register of the dense form.
+// rankAt returns register i of the dense encoding.
 func rankAt(body []byte, i int) byte {
 	bit := i * registerBits
 	pair := uint16(body[bit/8])
@@ -100,7 +102,7 @@ func rankAt(body []byte, i int) byte {
 	return byte(pair >> (bit % 8) & (1<<registerBits - 1))
 }
 
-// setRank changes a register of the dense form.
+// setRank sets register i of the dense encoding.
 func setRank(body []byte, i int, rank byte) {
 	bit := i * registerBits
 	mask, value := uint16(1<<registerBits-1)<<(bit%8), uint16(rank)<<(bit%8)
@@ -115,7 +117,8 @@ func appendHeader(dst []byte, form byte) []byte {
 	return append(dst, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, outdated)
 }
 
-// appendTo adds the counter, in the sparse form if that is allowed, possible and short enough.
+// appendTo appends the encoded sketch. It uses the sparse encoding if that is allowed, can represent all ranks, and
+// fits in maxSparseBytes.
 func (s *sketch) appendTo(dst []byte, maySparse bool) []byte {
 	from := len(dst)
 	if maySparse {
@@ -161,7 +164,7 @@ func (s *sketch) appendSparse(dst []byte) (_ []byte, ok bool) {
 	return dst, true
 }
 
-// describe lists the runs of the sparse form, as PFDEBUG DECODE of Redis does.
+// describe lists the runs of the sparse encoding in the format of PFDEBUG DECODE.
 func describe(value []byte) string {
 	var words []string
 	for body := value[headerBytes:]; len(body) > 0; {

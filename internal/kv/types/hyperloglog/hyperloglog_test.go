@@ -38,7 +38,7 @@ func TestBothFormsHaveAllRegisters(t *testing.T) {
 	}
 }
 
-// FuzzRead: whatever somebody stores under such a name is read or refused.
+// FuzzRead checks that an arbitrary value is either rejected or survives a round trip.
 func FuzzRead(f *testing.F) {
 	f.Add([]byte("HYLL\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x80\x7f\xff"))
 	f.Add([]byte("HYLL\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x80\x7f"))

@@ -6,36 +6,36 @@ import (
 	"math/bits"
 )
 
-// An element is hashed. The low bits choose a register; the others are taken for the throws of a
-// coin, and the register keeps the longest row of zeros that was thrown. The more different elements
-// there are the longer are the rows.
+// The low bits of an element's hash select a register. The element's rank is the number of trailing zeros in the
+// remaining bits, plus one. Each register keeps the highest rank seen, which grows with the number of distinct
+// elements.
 
 const (
 	indexBits = 14
 	registers = 1 << indexBits
-	throws    = 64 - indexBits // so a rank is 1 to throws+1
+	throws    = 64 - indexBits // ranks range from 1 to rankBits+1
 )
 
-// sketch is all registers of a counter.
+// sketch holds the decoded registers of a HyperLogLog.
 type sketch [registers]byte
 
-// rankOf returns the register of an element and what it would be at least.
+// rankOf returns an element's register index and rank.
 func rankOf(element []byte) (register int, rank byte) {
 	h := murmur(element)
 	return int(h % registers), byte(bits.TrailingZeros64(h>>indexBits|1<<throws)) + 1
 }
 
-// take keeps the higher rank of each register.
+// merge sets each register to the maximum of s and other.
 func (s *sketch) take(other *sketch) {
 	for i, rank := range other {
 		s[i] = max(s[i], rank)
 	}
 }
 
-// estimate returns about how many different elements there were, by Otmar Ertl's formula, which
-// needs no corrections for small and large numbers (arXiv:1702.01284, algorithm 6).
+// estimate returns the approximate number of distinct elements. It uses Otmar Ertl's estimator, which needs no bias
+// correction for small or large cardinalities (arXiv:1702.01284, algorithm 6).
 func (s *sketch) estimate() uint64 {
-	var times [throws + 2]int // by rank
+	var times [throws + 2]int // number of registers per rank
 	for _, rank := range s {
 		times[min(rank, throws+1)]++
 	}
@@ -77,7 +77,7 @@ func tau(x float64) float64 {
 	return sum / 3
 }
 
-// murmur is Austin Appleby's MurmurHash64A, with the seed of Redis: counters are carried to and fro.
+// murmur is Austin Appleby's MurmurHash64A. It uses the same seed as Redis, so that values are interchangeable.
 func murmur(b []byte) uint64 {
 	const (
 		seed  = 0xadc83b19

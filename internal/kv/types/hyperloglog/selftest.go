@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// SelfTest counts numbers, and carries the counter through both of its forms. It returns what is wrong.
+// SelfTest checks the estimator's accuracy and both encodings on generated elements. It returns the first failure.
 func SelfTest() error {
 	const most = 100_000
 	var s sketch

@@ -1,5 +1,5 @@
-// Package hyperloglog has the commands that tell how many different elements there were, without
-// keeping them. A counter is a string in the form of Redis, so GET, DUMP and backups take it along.
+// Package hyperloglog implements the HyperLogLog commands, which estimate the number of distinct elements without
+// storing them. A HyperLogLog is a string in the Redis format, so GET, DUMP and backups need no special handling.
 package hyperloglog
 
 import (
@@ -8,10 +8,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// format is that of the batches which may have these commands.
+// format is the first batch format that supports these commands.
 const format = formats.Collections
 
-// Commands are those about counters of different elements.
+// Commands lists the HyperLogLog commands.
 var Commands = []*command.Spec{
 	{
 		Name: "pfadd", Syntax: "key [element [element ...]]", Arity: -2, Format: format,

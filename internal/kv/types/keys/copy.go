@@ -43,7 +43,7 @@ func copyKey(c *command.Context, args [][]byte, r *command.Reply) {
 			replace = true
 		case command.Is(args[i], "DB") && i+1 < len(args):
 			i++
-			if _, ok := command.DatabaseArg(args[i], "", r); !ok { // the destination's name says it
+			if _, ok := command.DatabaseArg(args[i], "", r); !ok { // the stored destination key already encodes the database
 				return
 			}
 		default:
@@ -63,7 +63,7 @@ func copyKey(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Int(1)
 }
 
-// copyTo returns the database that COPY names, as its last DB option does.
+// copyDatabase returns the database named by the last DB option of COPY.
 func copyTo(args [][]byte) (database int, ok bool) {
 	for i := 3; i+1 < len(args); i++ {
 		if command.Is(args[i], "DB") {
@@ -74,7 +74,7 @@ func copyTo(args [][]byte) (database int, ok bool) {
 	return database, ok
 }
 
-// copyFormat returns the format of batches from which on builds know the database of a call.
+// copyFormat returns the batch format that a COPY call requires. Databases other than 0 need format 4.
 func copyFormat(args [][]byte) int {
 	if database, _ := copyTo(args); database > 0 {
 		return formats.Databases

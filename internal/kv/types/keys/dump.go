@@ -32,7 +32,7 @@ func dump(c *command.Context, args [][]byte, r *command.Reply) {
 var tooLongToDump = fmt.Sprintf("ERR the payload would have more than %d MiB: read the elements in parts instead, with HSCAN, LRANGE, SSCAN, XRANGE or ZSCAN",
 	command.MaxReplyBytes>>20)
 
-// appendDump adds the payload of an item. It stops after what DUMP may return.
+// appendDump appends the DUMP payload of an item. It stops early once the payload exceeds the reply size limit.
 func appendDump(c *command.Context, key []byte, it store.Item, dst []byte) []byte {
 	from := len(dst)
 	fits := func() bool { return len(dst)-from <= command.MaxReplyBytes }
@@ -80,7 +80,7 @@ func appendStream(dst []byte, s *keyspace.Stream) []byte {
 	return entries.End(dst, s)
 }
 
-// appendHash adds the fields of a hash, with their times if there are any.
+// appendHash appends the fields of a hash, with expiration times if any field has one.
 func appendHash(dst []byte, h *keyspace.Hash) []byte {
 	from := len(dst)
 	n, first := 0, int64(math.MaxInt64)

@@ -28,7 +28,7 @@ func pExpireAt(c *command.Context, args [][]byte, r *command.Reply) {
 	setExpiry(c, args, command.PXAT, "pexpireat", r)
 }
 
-// expireConditions are the options of EXPIRE and its kin.
+// expireConditions are the options of the EXPIRE family of commands.
 type expireConditions struct{ nx, xx, gt, lt bool }
 
 func parseExpireConditions(options [][]byte, r *command.Reply) (o expireConditions, ok bool) {
@@ -58,7 +58,7 @@ func parseExpireConditions(options [][]byte, r *command.Reply) (o expireConditio
 	return o, true
 }
 
-// allow tells whether an expiry time may replace another; 0 is for ever.
+// allow reports whether the expiration time next may replace current, which is 0 if the key has no TTL.
 func (o expireConditions) allow(current, next int64) bool {
 	switch {
 	case o.nx && current != 0,
@@ -133,8 +133,8 @@ func pExpireTimeOf(c *command.Context, args [][]byte, r *command.Reply) {
 	timeToLive(c, args[1], 0, 1, r)
 }
 
-// timeToLive answers with the time from since to the key's expiry, in units of so
-// many milliseconds, rounded to the nearest; -1: never, -2: no such key.
+// timeToLive replies with the time between since and the key's expiration, rounded to the nearest multiple of unit
+// milliseconds. The reply is -1 if the key has no TTL and -2 if it does not exist.
 func timeToLive(c *command.Context, key []byte, since, unit int64, r *command.Reply) {
 	it := c.Item(key)
 	switch {
@@ -151,10 +151,10 @@ func timeToLive(c *command.Context, key []byte, since, unit int64, r *command.Re
 	}
 }
 
-// fieldsAtOnce is how many expired fields of a hash are deleted at once. The others follow.
+// expiredFieldBatch is the maximum number of expired hash fields deleted per call. Later calls delete the rest.
 const fieldsAtOnce = 1000
 
-// RINGKV.EXPIRE key [key ...]: deletes the keys that have expired, and expired fields of hashes.
+// deleteExpired implements RINGKV.EXPIRE key [key ...], which deletes expired keys and expired hash fields.
 func deleteExpired(c *command.Context, args [][]byte, r *command.Reply) {
 	n := int64(0)
 	for _, key := range args[1:] {

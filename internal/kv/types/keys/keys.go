@@ -9,7 +9,7 @@ import (
 func del(c *command.Context, args [][]byte, r *command.Reply) {
 	n := int64(0)
 	for _, key := range args[1:] {
-		seen := c.Item(key).Exists() // an expired key goes too, but does not count
+		seen := c.Item(key).Exists() // an expired key is deleted but not counted
 		c.Store.Delete(key)
 		if seen {
 			n++
@@ -38,7 +38,7 @@ func typeOf(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Simple("none")
 }
 
-// typeNames are what Redis calls the types.
+// typeNames holds the Redis name of each type.
 var typeNames = [...]string{store.String: "string", store.Hash: "hash", store.List: "list", store.Set: "set", store.SortedSet: "zset", store.Stream: "stream"}
 
 // DBSIZE. Keys that have expired count until they are deleted.

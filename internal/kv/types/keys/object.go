@@ -9,8 +9,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// DebugObject is DEBUG OBJECT key. What Redis shows as the address is the version of the value: it
-// tells two values of a key apart, as the address does there.
+// DebugObject implements DEBUG OBJECT key. It reports the value's version in place of the memory address, which
+// likewise distinguishes successive values of a key.
 func DebugObject(c *command.Context, args [][]byte, r *command.Reply) {
 	it := c.Item(args[2])
 	if !it.Exists() {
@@ -24,16 +24,15 @@ func DebugObject(c *command.Context, args [][]byte, r *command.Reply) {
 }
 
 const (
-	// embeddedBytes is the longest string that Redis keeps in one piece with
-	// its object.
+	// embeddedBytes is the maximum length of a string that Redis encodes as embstr.
 	embeddedBytes = 44
-	// sharedIntegers are those of which Redis has one object for all keys, which
-	// counts as referenced that often.
+	// Redis shares one object for each integer below sharedIntegers, and reports sharedIntegerRefCount references to
+	// it.
 	sharedIntegers      = 10_000
 	sharedIntegerRefers = 1<<31 - 1
 )
 
-// OBJECT ENCODING key: how Redis would hold the value if it had been set as a whole.
+// OBJECT ENCODING key. The reply is the encoding that Redis would choose for a newly set value.
 func objectEncoding(c *command.Context, args [][]byte, r *command.Reply) {
 	it := c.Item(args[2])
 	if !it.Exists() {
@@ -46,7 +45,7 @@ func objectEncoding(c *command.Context, args [][]byte, r *command.Reply) {
 	r.BulkString(encodingOf(c, args[2], it))
 }
 
-// encodingOf returns what Redis calls the way in which it would hold an item.
+// encodingOf returns the name of the encoding that Redis would use for an item.
 func encodingOf(c *command.Context, key []byte, it store.Item) string {
 	switch it.Kind {
 	case store.Hash:
@@ -92,7 +91,7 @@ func objectRefCount(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 }
 
-// OBJECT IDLETIME key: nobody keeps account of accesses, so it is 0.
+// OBJECT IDLETIME key. Accesses are not tracked, so the idle time is always 0.
 func objectIdleTime(c *command.Context, args [][]byte, r *command.Reply) {
 	if !c.Item(args[2]).Exists() {
 		r.Null()

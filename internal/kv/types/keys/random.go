@@ -8,15 +8,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// randomTries is how many places of the store RANDOMKEY looks at before it takes the
-// next key that it finds. If one place of a hundred has a key that has not expired, all
-// tries fail with a chance of 10^-17: only where nearly all keys have expired, or were
-// deleted a moment ago, are keys after a gap drawn more often than others.
+// randomTries is the number of random store positions that RANDOMKEY probes before it falls back to a scan. If 1% of
+// positions hold a live key, all probes fail with probability 10^-17. The scan favors keys that follow a gap, but that
+// bias only matters when nearly all keys have expired or were just deleted.
 const randomTries = 4096
 
-// RANDOMKEY. A partition of several answers with the number of its keys, by which
-// MergeRandom weighs it, and with one of them. Keys that have expired and are not
-// deleted yet count for their partition.
+// RANDOMKEY. If the database spans partitions, each replies with its key count and one key, and MergeRandom weights the
+// keys by those counts. The count includes expired keys that are not yet deleted.
 func randomKey(c *command.Context, _ [][]byte, r *command.Reply) {
 	key, found := anyKey(c)
 	if c.Partitions > 1 && !c.Whole {
@@ -47,7 +45,7 @@ func anyKey(c *command.Context) (key []byte, found bool) {
 		}
 		return !found
 	}
-	for _, from := range []uint64{rand.Uint64N(store.CursorEnd), 0} { // to the end, then around
+	for _, from := range []uint64{rand.Uint64N(store.CursorEnd), 0} { // scan to the end, then wrap around
 		for cursor := from; !found; {
 			if cursor = c.Store.Scan(cursor, 1024, take); cursor == 0 {
 				break

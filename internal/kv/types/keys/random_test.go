@@ -11,9 +11,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// requireFair draws keys and requires that each comes about as often as expected. The
-// bounds are Chernoff's for the number of successes: a fair draw leaves them with a
-// chance of less than one in a billion, for all keys together.
+// requireDistribution draws keys and checks that each is drawn about as often as expected. It uses Chernoff bounds,
+// chosen so that a correct distribution fails with probability below one in a billion over all keys.
 func requireFair(t *testing.T, expected map[string]float64, draw func() string) {
 	t.Helper()
 	draws := 0.0
@@ -47,7 +46,7 @@ func TestRandomKeysComeFromAllPartitionsByTheirSize(t *testing.T) {
 			for i := range 4 {
 				c.Do(catalogtest.Call(t, fmt.Sprintf("SET %d v", i)))
 			}
-			// It counts for its partition until it is deleted.
+			// An expired key adds to its partition's weight until it is deleted.
 			c.Do(catalogtest.Call(t, "SET {a}gone v PX 1"))
 			expected := map[string]float64{}
 			for _, s := range c.Stores {

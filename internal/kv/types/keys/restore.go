@@ -8,8 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// restoreOptions are the options of RESTORE. IDLETIME and FREQ are checked and have
-// no effect: nothing is evicted.
+// restoreOptions are the options of RESTORE. IDLETIME and FREQ are validated but ignored, because there is no eviction.
 type restoreOptions struct{ replace, absolute bool }
 
 func parseRestoreOptions(options [][]byte, r *command.Reply) (o restoreOptions, ok bool) {
@@ -83,7 +82,7 @@ func restore(c *command.Context, args [][]byte, r *command.Reply) {
 	r.OK()
 	if expireAt != 0 && !o.absolute {
 		if expireAt += c.Now; expireAt < 0 {
-			expireAt = 1 // beyond the end of time, which Redis takes for the past
+			expireAt = 1 // Redis treats an overflow as a time in the past
 		}
 	}
 	if kind == store.String {
@@ -106,8 +105,8 @@ func restore(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 }
 
-// load makes a key hold the collection of a payload, whatever it held before. It returns false, and does
-// nothing, if all of it has expired.
+// load replaces the key's value with the collection in payload. If all elements have expired, it does nothing and
+// returns false.
 func load(c *command.Context, key, payload []byte, kind store.Kind) bool {
 	switch kind {
 	case store.Hash:
@@ -140,7 +139,7 @@ func restoreLength(_ *store.Store, args [][]byte) (key []byte, length int64) {
 	return args[1], length
 }
 
-// restoreFormat returns the format of batches from which on builds restore such a payload.
+// restoreFormat returns the first batch format that supports the type of the RESTORE payload.
 func restoreFormat(args [][]byte) int {
 	switch kind, _ := rdb.KindOf(args[3]); kind {
 	case store.String:

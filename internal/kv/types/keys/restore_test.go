@@ -12,7 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// payloadOf makes a payload of strings: of fields and values, if it is of a hash.
+// payloadOf builds a DUMP payload from strings. For a hash, they alternate between fields and values.
 func payloadOf(kind store.Kind, n int, strings ...string) string {
 	b := rdb.Begin(nil, kind, n)
 	for _, s := range strings {
@@ -21,7 +21,7 @@ func payloadOf(kind store.Kind, n int, strings ...string) string {
 	return string(rdb.End(b, 0))
 }
 
-// do executes a command of any bytes.
+// do executes a command whose arguments may contain arbitrary bytes.
 func do(c *command.Context, words ...string) string {
 	args := make([][]byte, len(words))
 	for i, w := range words {
@@ -76,7 +76,7 @@ func TestOddPayloadsAreRefusedBeforeAnythingChanges(t *testing.T) {
 	require.Equal(t, before, c.Store.Hash())
 }
 
-// TestFieldsThatHaveExpiredAreNotRestored: a hash of such fields alone is none.
+// Restoring a hash whose fields have all expired leaves no key.
 func TestFieldsThatHaveExpiredAreNotRestored(t *testing.T) {
 	c := catalogtest.NewContext()
 	catalogtest.Run(t, c, "SET", "k", "v")
@@ -86,7 +86,7 @@ func TestFieldsThatHaveExpiredAreNotRestored(t *testing.T) {
 	require.Equal(t, "+none", catalogtest.Run(t, c, "TYPE", "k"))
 }
 
-// TestOldNodesRestoreStringsAlone: they would refuse other payloads where new ones take them.
+// Old nodes restore only strings, and would reject a payload that new nodes accept.
 func TestOldNodesRestoreStringsAlone(t *testing.T) {
 	for kind, format := range map[store.Kind]int{store.String: 1, store.List: 3} {
 		args := [][]byte{[]byte("RESTORE"), []byte("k"), []byte("0"), []byte(payloadOf(kind, 1, "a"))}

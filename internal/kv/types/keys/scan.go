@@ -49,17 +49,17 @@ func parseScanOptions(options [][]byte, r *command.Reply) (o scanOptions, ok boo
 	return o, true
 }
 
-// isKind tells whether an item is of the type that was asked for.
+// isKind reports whether an item matches the TYPE option.
 func (o *scanOptions) isKind(it store.Item) bool {
 	return o.kind == nil || bytes.EqualFold(command.CString(o.kind), []byte(typeNames[it.Kind]))
 }
 
-// scanAtOnce is about how many keys of other databases one call of SCAN passes, so that a small database
-// beside a large one is not read one empty page after the other.
+// maxScanVisits is roughly how many keys one SCAN call visits while skipping keys of other databases. Skipping avoids a
+// long series of empty pages when a small database shares a partition with a large one.
 const scanAtOnce = 10_000
 
-// SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]. One call looks at one
-// partition; the cursor leads to the next one at its end.
+// SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]. Each call scans one partition. At the end of a partition, the
+// cursor moves to the next.
 func scan(c *command.Context, args [][]byte, r *command.Reply) {
 	place, ok := c.Cursor(args[1], r)
 	if !ok {

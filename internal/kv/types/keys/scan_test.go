@@ -36,7 +36,8 @@ func TestScanLeadsThroughAllPartitions(t *testing.T) {
 	require.Equal(t, "-ERR invalid cursor\r\n", c.Do(catalogtest.Call(t, "SCAN x")))
 }
 
-// TestWhatLooksAtManyKeysKeepsNobodyWaiting: it says so at once, and is executed where nobody waits.
+// A read that visits many keys or elements must return without a reply, so that it can be rerun where it does not block
+// other clients.
 func TestWhatLooksAtManyKeysKeepsNobodyWaiting(t *testing.T) {
 	c := catalogtest.NewContext()
 	for i := range 5000 {

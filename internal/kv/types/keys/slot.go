@@ -6,7 +6,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// CountKeysInSlot is CLUSTER COUNTKEYSINSLOT slot
+// CountKeysInSlot implements CLUSTER COUNTKEYSINSLOT slot.
 func CountKeysInSlot(c *command.Context, args [][]byte, r *command.Reply) {
 	slot, ok := command.SlotArg(args[2], r)
 	if !ok {
@@ -17,7 +17,7 @@ func CountKeysInSlot(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Int(n)
 }
 
-// GetKeysInSlot is CLUSTER GETKEYSINSLOT slot count
+// GetKeysInSlot implements CLUSTER GETKEYSINSLOT slot count.
 func GetKeysInSlot(c *command.Context, args [][]byte, r *command.Reply) {
 	slot, ok := command.SlotArg(args[2], r)
 	if !ok {
@@ -45,8 +45,8 @@ func GetKeysInSlot(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Buf = append(r.Buf, keys.Buf...)
 }
 
-// eachInSlot calls fn for the keys of database 0 in a slot, until it returns false. It looks at
-// all keys of the partition: these commands are for people who look for a fault.
+// eachInSlot calls fn for each key of database 0 in a slot, until fn returns false. It scans the entire partition,
+// which is acceptable for debugging commands.
 func eachInSlot(c *command.Context, slot uint16, fn func(key []byte) bool) {
 	stopped := false
 	each := func(key []byte, it store.Item) bool {

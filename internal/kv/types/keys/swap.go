@@ -10,15 +10,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// SWAPDB locks everything in the partitions where the two databases lie, brings together what these hold, and puts it back
-// under the names of the other database:
+// SWAPDB locks all partitions that hold either database, exports the keys of both, and imports each key into the other
+// database. It uses these internal commands:
 //
-//	RINGKV.SWAPDB first second [everything ...]           see ring.Everything; command.Router adds it
-//	RINGKV.SWAPDB.WHOLE first second [everything ...]     the same where all databases are whole
-//	RINGKV.SWAPDB.LOOK everything first second            a parcel; see store.Pack
-//	RINGKV.SWAPDB.FILL everything first second parcel ... the databases have what is in the parcels, and nothing else
+//	RINGKV.SWAPDB first second [partition-key ...]              the router adds the keys; see ring.WholePartitionKey
+//	RINGKV.SWAPDB.WHOLE first second [partition-key ...]        the same, if all databases are single-partition
+//	RINGKV.SWAPDB.LOOK partition-key first second               exports both databases; see store.Store.Export
+//	RINGKV.SWAPDB.FILL partition-key first second payload ...   replaces both databases with the payloads
 //
-// Where all lies in one partition that does the same at once.
+// If both databases are in one partition, it performs all steps in a single command.
 
 var (
 	swapping      = swappingSpec("ringkv.swapdb", ring.Spread)
@@ -35,7 +35,7 @@ var (
 	}
 )
 
-// Swapping are the commands of nodes behind SWAPDB.
+// SwapCommands lists the internal commands that implement SWAPDB.
 var Swapping = []*command.Spec{swapping, swappingWhole, swapLook, swapFill}
 
 func swappingSpec(name string, layout ring.Layout) *command.Spec {
@@ -53,12 +53,12 @@ func swappingSpec(name string, layout ring.Layout) *command.Spec {
 var errSwapTooLong = "ERR the two databases hold more than " + strconv.Itoa(command.MaxGathered>>20) +
 	" MiB, too much to be exchanged at one moment: have clients SELECT the other one, or MOVE the keys. Nothing has changed"
 
-// cannotSwap is SWAPDB where it does not become Swap.
+// cannotSwap handles SWAPDB in transactions and scripts, where it is not translated to an internal command.
 func cannotSwap(_ *command.Context, _ [][]byte, r *command.Reply) {
 	r.Error("ERR SWAPDB cannot be part of a transaction or a script")
 }
 
-// databasesIn reads the numbers of two databases.
+// parseDatabasePair parses two database numbers.
 func databasesIn(args [][]byte, r *command.Reply) (first, second int, ok bool) {
 	if first, ok = command.DatabaseArg(args[0], "", r); ok {
 		second, ok = command.DatabaseArg(args[1], "", r)
@@ -109,14 +109,14 @@ func swapApart(layout ring.Layout, args [][]byte) *command.Steps {
 	return steps
 }
 
-// exchange has what two databases held.
+// swapState holds the exported contents of the two databases.
 type exchange struct {
 	layout        ring.Layout
 	first, second int
 	held          [2]*store.Store
 }
 
-// take reads the parcels, or adds the error reply.
+// load decodes the export replies. On failure it writes an error reply.
 func (x *exchange) take(replies [][]byte, r *command.Reply) bool {
 	size := 0
 	for _, reply := range replies {
@@ -144,8 +144,8 @@ func (x *exchange) holder(key []byte) *store.Store {
 	return x.held[1]
 }
 
-// parcels gives all keys their names in the other database, and returns what comes into each partition. Those are named by
-// everything that they have, by rising slot.
+// export renames every key into the other database and returns the payloads for each partition. partitionKeys
+// identifies the partitions in ascending slot order.
 func (x *exchange) parcels(everything [][]byte) [][2][]byte {
 	out := make([][2][]byte, len(everything))
 	for i, database := range []int{x.second, x.first} {
@@ -172,7 +172,7 @@ func (x *exchange) parcels(everything [][]byte) [][2][]byte {
 	return out
 }
 
-// each calls f for each key until it returns false.
+// eachKey calls f for each key until f returns false.
 func each(st *store.Store, f func(key []byte, it store.Item) bool) {
 	for cursor, more := uint64(0), true; more; more = more && cursor != 0 {
 		cursor = st.Scan(cursor, 1000, func(key []byte, it store.Item) bool {
@@ -219,7 +219,7 @@ func fillDatabases(c *command.Context, args [][]byte, r *command.Reply) {
 			return
 		}
 	}
-	if c.Fed != nil { // somebody waits for elements
+	if c.Fed != nil { // wake blocked clients
 		each(c.Store, func(key []byte, it store.Item) bool {
 			if it.Version > before {
 				c.Fed(key)

@@ -1,4 +1,4 @@
-// Package keys has the commands about keys, whatever type they hold.
+// Package keys implements the commands that operate on keys of any type.
 package keys
 
 import (
@@ -6,7 +6,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
-// onlyReadable is how a command differs that tells names of keys.
+// readableKeysNote documents how commands that list keys differ from Redis.
 const onlyReadable = "Returns only keys that the user has permission to read."
 
 var (
@@ -14,7 +14,7 @@ var (
 	memoryTips       = []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"}
 )
 
-// Commands are those about keys of any type.
+// Commands lists the commands that operate on keys of any type.
 var Commands = []*command.Spec{
 	{
 		Name: "del", Syntax: "key [key ...]", Arity: -2,
@@ -358,15 +358,15 @@ var Commands = []*command.Spec{
 		Difference: "Fails if the two databases hold more than 32 MiB in total. Inside MULTI, it must be the only command. Requires " +
 			"write permission on all keys (~*).",
 	},
-	// RINGKV.FLUSHDB [ASYNC | SYNC] is FLUSHDB in database 0 where all nodes know that there are others: builds
-	// that do not would delete those as well.
+	// RINGKV.FLUSHDB [ASYNC | SYNC] replaces FLUSHDB in database 0 once all nodes support multiple databases. Older
+	// versions would delete the other databases too.
 	{
 		Name: "ringkv.flushdb", Arity: -1, Format: formats.Databases,
 		Flags: command.Write | command.Whole | command.Internal, Scope: command.Partitions, Merge: command.MergeOK,
 		Run:   flushDatabase,
 		Asked: func(args [][]byte) [][]byte { return append([][]byte{[]byte("flushdb")}, args[1:]...) },
 	},
-	// RINGKV.EXPIRE key [key ...]: the leader of a partition proposes it.
+	// RINGKV.EXPIRE key [key ...] is proposed by the partition's leader.
 	{
 		Name: "ringkv.expire", Arity: -2,
 		Flags: command.Write | command.Internal, Scope: command.Keys, Merge: command.MergeSum,

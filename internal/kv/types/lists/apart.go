@@ -7,13 +7,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// words are the commands for an end of a list, and its index.
+// endCommands maps each end of a list to its pop command, push command and LINDEX index.
 var words = map[End]struct{ pop, push, index string }{
 	Left:  {"LPOP", "LPUSH", "0"},
 	Right: {"RPOP", "RPUSH", "-1"},
 }
 
-// moveApart is Move for lists in different partitions.
+// movePhases implements Move for lists in different partitions.
 func moveApart(source, destination []byte, from, to End) *command.Steps {
 	args := func(word string, others ...[]byte) [][]byte { return append([][]byte{[]byte(word)}, others...) }
 	return &command.Steps{
@@ -22,7 +22,7 @@ func moveApart(source, destination []byte, from, to End) *command.Steps {
 			element, found := command.Text(replies[0])
 			length, _, ok := command.ReplyHeader(replies[1], ':')
 			switch {
-			case !found: // there is none, or it is no list
+			case !found: // the source is empty or not a list
 				r.Buf = append(r.Buf, replies[0]...)
 				return nil
 			case !ok:
@@ -52,7 +52,7 @@ func lMoveApart(args [][]byte) *command.Steps {
 
 func rPopLPushApart(args [][]byte) *command.Steps { return moveApart(args[1], args[2], Right, Left) }
 
-// lMPopApart is LMPOP for lists in different partitions. It reads only the elements that it may pop.
+// lMPopPhases implements LMPOP for lists in different partitions. It reads only the elements that it may pop.
 func lMPopApart(args [][]byte) *command.Steps {
 	var refusal command.Reply
 	keys, from, count, ok := PopManyArgs(args[1:], &refusal)

@@ -13,7 +13,7 @@ import (
 
 var largeList = flag.Int("large-list", 10_000_000, "elements of the largest list that is measured")
 
-// BenchmarkList does to a short list and to a long one the same, which should take as long.
+// BenchmarkList runs the same commands on a short and a long list. They should take equally long.
 func BenchmarkList(b *testing.B) {
 	for _, size := range []int{10_000, *largeList} {
 		c := catalogtest.NewContext()
@@ -30,7 +30,7 @@ func BenchmarkList(b *testing.B) {
 		} {
 			name, _, _ := strings.Cut(line, " ")
 			calls := make([]*command.Call, 1<<16)
-			for i := range calls { // all over the list
+			for i := range calls { // spread the indexes over the list
 				at := rand.IntN(size - 10)
 				calls[i] = catalogtest.Call(b, strings.NewReplacer("AT", fmt.Sprint(at), "END", fmt.Sprint(at+9)).Replace(line))
 			}

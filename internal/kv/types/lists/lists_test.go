@@ -118,7 +118,7 @@ func TestALongListRemembersThatItWasLong(t *testing.T) {
 		require.True(t, ok)
 		return l.Encoding()
 	}
-	element := strings.Repeat("x", 998) // 1000 bytes with its length
+	element := strings.Repeat("x", 998) // 1000 bytes including the length prefix
 	for range 8 {
 		catalogtest.Run(t, c, "RPUSH", "l", element)
 	}

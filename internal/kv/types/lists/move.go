@@ -2,9 +2,8 @@ package lists
 
 import "github.com/ringkv/ringkv/internal/kv/command"
 
-// Move takes an element from an end of a list to an end of another one, or of the same, and replies
-// with it. It returns false, and adds nothing, if there is no element. A key of another type gets
-// the error reply.
+// Move pops an element from source, pushes it onto destination, which may be the same list, and replies with it. If a
+// key has another type, it writes an error reply. If source is empty, it writes nothing and returns false.
 func Move(c *command.Context, source, destination []byte, from, to End, r *command.Reply) (answered bool) {
 	l, ok := c.List(source, r)
 	if !ok {
@@ -23,7 +22,7 @@ func Move(c *command.Context, source, destination []byte, from, to End, r *comma
 	l.Remove(i, 1)
 	if string(source) != string(destination) {
 		l.Save()
-		l, _ = c.List(destination, r) // again: what it held has moved in memory
+		l, _ = c.List(destination, r) // reopen, because Save may have moved its data
 	}
 	l.Insert(to.newPlace(&l), element)
 	l.Save()

@@ -10,13 +10,13 @@ import (
 // End is one of the two ends of a list.
 type End bool
 
-// The ends.
+// The ends of a list.
 const (
 	Left  End = false // the head
 	Right End = true
 )
 
-// EndArg reads an argument that is LEFT or RIGHT, or adds the error reply.
+// EndArg parses LEFT or RIGHT. On failure it writes an error reply.
 func EndArg(arg []byte, r *command.Reply) (e End, ok bool) {
 	switch {
 	case command.Is(arg, "LEFT"):
@@ -28,7 +28,7 @@ func EndArg(arg []byte, r *command.Reply) (e End, ok bool) {
 	return Left, false
 }
 
-// newPlace is where an element gets that is put at the end.
+// insertIndex returns the index of an element pushed at end e.
 func (e End) newPlace(l *keyspace.List) int {
 	if e == Right {
 		return l.Len()
@@ -36,7 +36,7 @@ func (e End) newPlace(l *keyspace.List) int {
 	return 0
 }
 
-// first is where the first of n elements is that are at the end.
+// first returns the lowest index among the n elements at end e.
 func (e End) first(l *keyspace.List, n int) int {
 	if e == Right {
 		return l.Len() - n
@@ -66,7 +66,7 @@ func popFirst(c *command.Context, keys [][]byte, r *command.Reply, pop func(l *k
 	return false
 }
 
-// popOne takes an element out of a list that has one, and replies with it.
+// popOne removes one element from a non-empty list and replies with it.
 func popOne(l *keyspace.List, from End, r *command.Reply) {
 	i := from.first(l, 1)
 	r.Bulk(l.At(i))
@@ -74,7 +74,7 @@ func popOne(l *keyspace.List, from End, r *command.Reply) {
 	l.Save()
 }
 
-// popMany takes up to count elements out and replies with them, the one at the end first.
+// popMany removes up to count elements and replies with them in the order popped.
 func popMany(l *keyspace.List, from End, count int, r *command.Reply) {
 	begin := len(r.Buf)
 	n := min(count, l.Len())
@@ -140,7 +140,7 @@ func lMPop(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 }
 
-// PopManyArgs reads numkeys key [key ...] <LEFT | RIGHT> [COUNT count], or adds the error reply.
+// PopManyArgs parses numkeys key [key ...] <LEFT | RIGHT> [COUNT count]. On failure it writes an error reply.
 func PopManyArgs(args [][]byte, r *command.Reply) (keys [][]byte, from End, count int, ok bool) {
 	n, ok := command.IntBetween(args[0], 1, math.MaxInt64, "ERR numkeys should be greater than 0", r)
 	if !ok {

@@ -8,8 +8,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
-// place returns the number of an element that an argument names, which may count from the end, and
-// whether there is such an element.
+// resolveIndex converts an index, which counts from the tail if negative, to an offset from the head, and reports
+// whether it is in range.
 func place(l *keyspace.List, index int64) (i int, there bool) {
 	n := int64(l.Len())
 	if index < 0 {
@@ -18,7 +18,7 @@ func place(l *keyspace.List, index int64) (i int, there bool) {
 	return int(index), index >= 0 && index < n
 }
 
-// rangeArgs reads the places between which elements lie, or adds the error reply.
+// rangeArgs parses the start and stop indexes. On failure it writes an error reply.
 func rangeArgs(args [][]byte, r *command.Reply) (start, stop int64, ok bool) {
 	if start, ok = command.IntArg(args[0], r); !ok {
 		return 0, 0, false
@@ -27,7 +27,7 @@ func rangeArgs(args [][]byte, r *command.Reply) (start, stop int64, ok bool) {
 	return start, stop, ok
 }
 
-// between returns the number of the first element between two places, and how many there are.
+// resolveRange converts inclusive start and stop indexes to the offset of the first element and the number of elements.
 func between(l *keyspace.List, start, stop int64) (first, n int) {
 	length := int64(l.Len())
 	if start < 0 {
@@ -43,14 +43,14 @@ func between(l *keyspace.List, start, stop int64) (first, n int) {
 	return int(start), int(stop - start + 1)
 }
 
-// stretch is where to look for elements: at up to limit of them, from one on.
+// searchRange is the part of a list to search: up to limit elements, starting at index from.
 type stretch struct {
 	from  int
-	back  bool // to the head
+	back  bool // search toward the head
 	limit int
 }
 
-// whole is a list from the head, or back from the end.
+// fullRange returns the range that covers l, starting at the tail if reverse is set.
 func whole(l *keyspace.List, back bool) stretch {
 	s := stretch{back: back, limit: math.MaxInt}
 	if back {
@@ -59,7 +59,7 @@ func whole(l *keyspace.List, back bool) stretch {
 	return s
 }
 
-// search calls f with the places of elements that equal one, until it returns false.
+// search calls f with the index of each occurrence of element, until f returns false.
 func search(l *keyspace.List, element []byte, where stretch, f func(i int) bool) {
 	i, step, each := where.from, 1, l.Each
 	if where.back {
@@ -133,14 +133,14 @@ func lRange(c *command.Context, args [][]byte, r *command.Reply) {
 	})
 }
 
-// matching is which matches LPOS is to return.
+// posOptions are the options of LPOS.
 type matching struct {
-	back bool // from the end
+	back bool // search from the tail
 	skip int64
-	// count is how many, 0 for all; array tells that it was given.
+	// count is the number of matches to return, or 0 for all. array is set if COUNT was given.
 	count int64
 	array bool
-	limit int // of elements that are compared
+	limit int // maximum number of elements to compare
 }
 
 func matchingArgs(args [][]byte, r *command.Reply) (m matching, ok bool) {

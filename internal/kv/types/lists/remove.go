@@ -36,7 +36,7 @@ func lRem(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	limit := max(count, -count)
-	if limit <= 0 { // the lowest number has no opposite
+	if limit <= 0 { // 0 means all, and negating MinInt64 overflows
 		limit = math.MaxInt64
 	}
 	n := remove(&l, args[3], count < 0, limit)
@@ -44,13 +44,13 @@ func lRem(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Int(n)
 }
 
-// run is neighbours that are to go.
+// run is a contiguous range of elements to remove.
 type run struct{ from, n int }
 
-// maxRuns is how many are remembered before they are taken out.
+// maxRuns limits the runs collected before they are removed.
 const maxRuns = 4096
 
-// remove takes out up to limit elements that equal one, and tells how many.
+// remove deletes up to limit occurrences of element and returns the number deleted.
 func remove(l *keyspace.List, element []byte, back bool, limit int64) (removed int64) {
 	where := whole(l, back)
 	for before := int64(-1); before < removed && removed < limit; {
@@ -66,7 +66,7 @@ func remove(l *keyspace.List, element []byte, back bool, limit int64) (removed i
 	return removed
 }
 
-// extend adds a place to the last run, or begins another one.
+// extendRuns adds index i to the last run if it is adjacent, and otherwise starts a new run.
 func extend(runs []run, i int, back bool) []run {
 	if k := len(runs) - 1; k >= 0 {
 		last := &runs[k]
@@ -82,7 +82,7 @@ func extend(runs []run, i int, back bool) []run {
 	return append(runs, run{i, 1})
 }
 
-// takeOut takes runs out and returns the place where what comes after them is now.
+// removeRuns deletes the runs and returns the index at which the search continues.
 func takeOut(l *keyspace.List, runs []run, back bool) (next int) {
 	if len(runs) == 0 {
 		return 0
@@ -91,7 +91,7 @@ func takeOut(l *keyspace.List, runs []run, back bool) (next int) {
 	if next = last.from + last.n; back {
 		next = last.from - 1
 	} else {
-		slices.Reverse(runs) // so that places stay what they are until it is their turn
+		slices.Reverse(runs) // remove from the tail first so that the other indexes stay valid
 	}
 	for _, r := range runs {
 		l.Remove(r.from, r.n)

@@ -1,5 +1,4 @@
-// Package lists has the commands about lists. Those that wait for elements are built on its
-// functions Pop, PopMany and Move.
+// Package lists implements the list commands. Their blocking variants are in package waiting.
 package lists
 
 import (
@@ -9,10 +8,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
-// format is that of the batches which have lists.
+// format is the first batch format that supports lists.
 const format = formats.Collections
 
-// Commands are those about lists.
+// Commands lists the list commands.
 var Commands = []*command.Spec{
 	{
 		Name: "lpush", Syntax: "key element [element ...]", Arity: -3, Format: format,
@@ -161,5 +160,5 @@ var Commands = []*command.Spec{
 
 var fromOneToOther = command.SourceAndDestination(command.KeyRW|command.KeyAccess|command.KeyDelete, command.KeyRW|command.KeyInsert)
 
-// longReply is how commands differ that return many elements.
+// replyLimitNote documents the reply size limit, which Redis does not have.
 var longReply = fmt.Sprintf("Replies are limited to %d MiB.", command.MaxReplyBytes>>20)

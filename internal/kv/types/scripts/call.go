@@ -11,24 +11,24 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// run is one run of a script.
+// execution is the state of one script invocation.
 type run struct {
 	dialect  lua.Dialect
 	c        *command.Context
 	database int
-	reads    bool    // it may not write
-	refusal  []byte  // for commands that need memory; empty: there is enough
-	rights   *rights // nil: all
-	wrote    bool    // it has executed a write
-	strayed  bool    // it has asked for a key that is not here
+	reads    bool    // writes are rejected
+	refusal  []byte  // reply to commands that need memory; empty if memory is available
+	rights   *rights // nil allows everything
+	wrote    bool    // a write has been executed
+	strayed  bool    // the script needs a key or server that is unavailable here
 	grown    int64   // bytes that its commands may have added
-	names    []byte  // room
+	names    []byte  // scratch buffer for stored key names
 
 	limits      Limits
-	published   int64 // bytes of its messages
-	isOutOfRoom bool  // it has added more than allowedGrowth, and is undone
+	published   int64 // bytes of queued pub/sub messages
+	isOutOfRoom bool  // allowedGrowth was exceeded; the script is rolled back
 
-	needsServer bool // it has strayed by calling a command that describes the server
+	needsServer bool // needsRetry was caused by a server query
 }
 
 const (
@@ -43,13 +43,15 @@ const (
 	errAllKeysLegacy = "ERR Script attempted to access all keys, and its partition has only some of them: " +
 		"use a database that is whole, as SELECT 1 does"
 
-	// maxGrowth is how many bytes the commands of a script may add. It is part of what scripts mean.
+	// maxGrowth is the number of bytes that a script's commands may add. It affects the outcome of log entries, so all
+	// replicas must agree on it.
 	maxGrowth = 512 << 20
 )
 
 var errGrowth = "ERR a script may add " + strconv.Itoa(maxGrowth>>20) + " MiB: do less in one script"
 
-// call executes a command for the script, and returns how many steps it took beside its reply.
+// call executes a command on behalf of the script. It returns the command's cost in steps, excluding the cost of its
+// reply.
 func (x *run) call(args [][]byte, r *command.Reply) (steps int64) {
 	spec, problem := x.find(args)
 	if problem == "" && x.rights != nil {
@@ -93,12 +95,12 @@ func (x *run) call(args [][]byte, r *command.Reply) (steps int64) {
 	return steps
 }
 
-// enter makes the commands to come be about a database.
+// selectDatabase sets the database for subsequent commands.
 func (x *run) enter(database int) {
 	x.database, x.c.Database, x.c.Whole = database, database, x.c.Databases.IsWhole(database)
 }
 
-// find returns the command that the arguments name, or the error reply.
+// lookupCommand returns the command named by args, or an error reply if the script cannot call it.
 func (x *run) find(args [][]byte) (spec *command.Spec, problem string) {
 	spec = x.c.Table.Lookup(args[0])
 	if spec != nil && len(spec.Subcommands) > 0 && len(args) > 1 {
@@ -121,16 +123,16 @@ func (x *run) find(args [][]byte) (spec *command.Spec, problem string) {
 	return spec, ""
 }
 
-// knows reports whether a command exists for the script. One that is newer than the script's log entry does not: a replica of
-// an older version would not execute it.
+// isKnown reports whether a command is visible to the script. Commands newer than the format of the script's log entry
+// are hidden, because a replica running an older version would not execute them.
 func (x *run) knows(spec *command.Spec) bool {
 	return spec != nil && spec.Flags&command.Internal == 0 && spec.Format <= formatOf(x.dialect)
 }
 
-// denied returns the error reply if the user may not execute a command.
+// checkPermissions returns an error reply if the user may not execute the command, and "" otherwise.
 func (x *run) denied(spec *command.Spec, args [][]byte) string {
 	if x.inquires(spec) {
-		args = args[:1] // PUBSUB needs no right to channels
+		args = args[:1] // PUBSUB needs no channel permission
 	}
 	if x.dialect == lua.Legacy && spec.Name == "set" {
 		// Before format 5, IFEQ needed no read permission, and such log entries must replay as they ran.
@@ -144,7 +146,7 @@ func (x *run) denied(spec *command.Spec, args [][]byte) string {
 	return problem
 }
 
-// mayBlock tells whether XREAD or XREADGROUP asks to wait.
+// mayBlock reports whether an XREAD or XREADGROUP call has the BLOCK option.
 func mayBlock(args [][]byte) bool {
 	for _, a := range args {
 		switch {
@@ -157,7 +159,8 @@ func mayBlock(args [][]byte) bool {
 	return false
 }
 
-// refuse returns the error reply if a command cannot be executed here and now.
+// checkRunnable returns an error reply if the command exceeds a memory limit or needs keys outside this partition, and
+// "" otherwise.
 func (x *run) refuse(spec *command.Spec, args [][]byte) string {
 	c := x.c
 	if spec.Flags&command.DenyOOM != 0 || spec.Flags&command.LegacyDenyOOM != 0 && x.dialect == lua.Legacy {
@@ -200,8 +203,8 @@ func (x *run) refuse(spec *command.Spec, args [][]byte) string {
 	return ""
 }
 
-// cost returns about how many steps of a script a command is worth: those that may look at all elements are
-// taken to do so.
+// cost estimates the cost of a command in script steps. Commands not flagged as fast are assumed to visit every element
+// of their keys.
 func (x *run) cost(spec *command.Spec, args [][]byte) int64 {
 	const perStep = 8
 	steps := int64(20)
@@ -224,7 +227,7 @@ func (x *run) cost(spec *command.Spec, args [][]byte) int64 {
 	return steps
 }
 
-// elements returns how many a value has; of a string, how many bytes.
+// elementCount returns the number of elements in a large collection, and the length in bytes of any other value.
 func elements(it store.Item) int64 {
 	if it.Exists() && it.Kind != store.String {
 		if c := it.Collection(); c.IsLarge() {
@@ -234,7 +237,7 @@ func elements(it store.Item) int64 {
 	return int64(len(it.Value))
 }
 
-// answer does what a server does for its clients, as far as that makes sense here.
+// runConnectionCommand executes the connection and pub/sub commands that are meaningful in a script.
 func (x *run) answer(spec *command.Spec, args [][]byte, r *command.Reply) {
 	switch spec.Name {
 	case "ping":
@@ -245,7 +248,7 @@ func (x *run) answer(spec *command.Spec, args [][]byte, r *command.Reply) {
 		}
 	case "echo":
 		r.Bulk(args[1])
-	case "wait": // it does not, as Redis
+	case "wait": // does not block in a script, as in Redis
 		r.Int(0)
 	case "time":
 		r.Array(2)
@@ -263,7 +266,7 @@ func (x *run) answer(spec *command.Spec, args [][]byte, r *command.Reply) {
 	}
 }
 
-// allows is redis.acl_check_cmd.
+// allows implements redis.acl_check_cmd.
 func (x *run) allows(args [][]byte) (allowed, known bool) {
 	spec := x.c.Table.Lookup(args[0])
 	if spec != nil && len(spec.Subcommands) > 0 && len(args) > 1 {

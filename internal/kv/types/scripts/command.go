@@ -12,15 +12,18 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// The internal command that runs a script or a function:
+// Argument positions of the internal command that runs a script or function:
 //
-//	RINGKV.RUN asked refusal rights name text numkeys [anchor] [key ...] [arg ...]
+//	RINGKV.RUN command oom-error permissions name text numkeys [anchor] [key ...] [arg ...]
 //
-// asked is the client's command, such as evalsha, with the mark of its dialect. refusal is the error that commands get which
-// need memory; empty: there is enough. Limits may precede it.
-// rights are those of the user, see Rights; empty: all. name is the digest of the
-// script, or the name of a function. text is that of the script; empty: the partition has it. The anchor
-// is there in whole databases, and counted among the keys.
+// The arguments are:
+//
+//   - command: the client's command, such as evalsha, with its dialect suffix.
+//   - oom-error: the reply to commands that need memory, or empty if memory is available. Limits may precede it.
+//   - permissions: the user's encoded permissions; empty allows everything.
+//   - name: the script's digest or the function's name.
+//   - text: the script's source, or empty if the partition already stores it.
+//   - anchor: present only in single-partition databases, and counted in numkeys.
 const (
 	askedAt = 1 + iota
 	refusalAt
@@ -31,28 +34,29 @@ const (
 	fixedArgs
 )
 
-// Asker is who asks for a script to run.
+// Caller describes the client and server on whose behalf a script runs.
 type Asker struct {
 	Database int
-	// Databases says which databases are whole.
+	// Databases records which databases are single-partition.
 	Databases ring.Layout
-	// Rights are the user's; nil: all.
+	// Permissions are the user's encoded permissions. Nil allows everything.
 	Rights []byte
-	// InTransaction: it is one command of a transaction.
+	// InTransaction is set if the script is part of a transaction.
 	InTransaction bool
-	// AsWrite: a script goes the way of writes unless it says itself that it only reads.
+	// AsWrite treats the script as a write unless it is declared read-only.
 	AsWrite bool
-	// OnlyReads tells of a function whether it says that it does not write.
+	// IsReadOnlyFunction reports whether a function has the no-writes flag.
 	OnlyReads func(function string) bool
-	// Texts are the scripts that the server knows.
+	// Cache holds the scripts known to the server.
 	Texts *Texts
 	// Format is the batch format that the cluster allows. It selects the dialect of Lua.
 	Format int
-	// Limits hold from format 5 on.
+	// Limits apply from format 5 on.
 	Limits Limits
 }
 
-// Command returns the internal command for one that runs a script. The keys have their stored names already.
+// Command translates a client command that runs a script into the internal command. The keys in args must already be in
+// their stored form.
 func Command(spec *command.Spec, args [][]byte, by *Asker) (*command.Spec, [][]byte) {
 	name, text, before := args[1], []byte(nil), false
 	switch asked := spec.Name; {
@@ -74,12 +78,12 @@ func Command(spec *command.Spec, args [][]byte, by *Asker) (*command.Spec, [][]b
 	case spec.Flags&command.ReadOnly != 0, onlyReads(dialect, text),
 		isFunction(spec.Name) && by.OnlyReads != nil && by.OnlyReads(string(name)):
 		run = readName
-	// The first time it is a write: then the partition has the text, too, for who comes by another node.
+	// A script's first run is always a write, so that the partition stores the source for clients of other nodes.
 	case before && !by.InTransaction && !by.AsWrite && surelyReads(spec.Table(), dialect, text):
 		run = readName
 	}
 	if by.InTransaction && len(text) > 0 {
-		name = nil // see keep
+		name = nil // see cacheEvalScript
 	}
 	out := make([][]byte, fixedArgs, len(args)+fixedArgs)
 	out[0], out[askedAt], out[rightsAt] = []byte(run), mark(spec.Name, dialect), by.Rights
@@ -91,10 +95,10 @@ func Command(spec *command.Spec, args [][]byte, by *Asker) (*command.Spec, [][]b
 	return spec.Table().Lookup(out[0]), append(out, args[3:]...)
 }
 
-// Runs tells whether a command runs a script, for which Command is.
+// IsScriptCall reports whether a command runs a script or function. See Command.
 func Runs(spec *command.Spec) bool { return spec.Group == "scripting" && spec.HasKeys() }
 
-// onlyReads tells whether a script says that it does not write.
+// declaresNoWrites reports whether a script has the no-writes flag.
 func onlyReads(d lua.Dialect, text []byte) bool {
 	if !bytes.HasPrefix(text, []byte("#!")) {
 		return false
@@ -103,7 +107,7 @@ func onlyReads(d lua.Dialect, text []byte) bool {
 	return err == nil && p.Flags()&lua.NoWrites != 0
 }
 
-// surelyReads tells whether all commands that a script may call are known, and only read their keys.
+// isProvablyReadOnly reports whether every command the script can call is statically known and only reads its keys.
 func surelyReads(table *command.Table, d lua.Dialect, text []byte) bool {
 	p, err := programs.script(d, text)
 	if err != nil {
@@ -116,11 +120,11 @@ func surelyReads(table *command.Table, d lua.Dialect, text []byte) bool {
 	})
 }
 
-// reachesOut tells whether a script may need keys that it does not name, and that lie in other partitions.
+// mayCrossPartitions reports whether a script may need undeclared keys from other partitions.
 func reachesOut(run *command.Spec, args [][]byte) bool {
 	if rest := args[fixedArgs:]; len(rest) > 0 && ring.IsMarked(rest[0]) {
 		p, err := programs.script(dialectOf(args), args[textAt])
-		return err == nil && leavesDatabase(run.Table(), p) // the whole database is in this one
+		return err == nil && leavesDatabase(run.Table(), p) // the database is entirely in this partition
 	}
 	return usesUndeclaredKeys(run, args)
 }
@@ -136,7 +140,7 @@ func usesUndeclaredKeys(run *command.Spec, args [][]byte) bool {
 		spec := run.Table().Lookup([]byte(name))
 		switch {
 		case spec == nil:
-			return true // it is refused
+			return true // unknown commands fail
 		case spec.Scope == command.Connection && len(spec.Subcommands) == 0:
 			return spec.Name != "select"
 		case len(spec.KeySpecs) == 1 && spec.FirstKey == 1 && spec.LastKey == 1 && spec.Name != "move":
@@ -146,7 +150,7 @@ func usesUndeclaredKeys(run *command.Spec, args [][]byte) bool {
 	})
 }
 
-// asked returns the arguments that the client has sent.
+// clientArgs reconstructs the arguments that the client sent.
 func asked(args [][]byte) [][]byte {
 	first := args[nameAt]
 	name, _ := askedFor(args)
@@ -169,7 +173,7 @@ func asked(args [][]byte) [][]byte {
 func isFunction(asked string) bool { return asked[0] == 'f' }
 func isDigest(asked string) bool   { return len(asked) >= 7 && asked[:7] == "evalsha" }
 
-// Digest returns the name of a script.
+// Digest returns the hex SHA-1 digest that identifies a script.
 func Digest(text []byte) []byte {
 	sum := sha1.Sum(text) //nolint:gosec // see above
 	return hex.AppendEncode(nil, sum[:])

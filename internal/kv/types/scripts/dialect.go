@@ -8,9 +8,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/lua"
 )
 
-// standardMark follows the name of the client's command in RINGKV.RUN and RINGKV.LIBRARY, as in "evalsha/5". Without it they use
-// lua.Legacy. The dialect belongs to the command, not to the batch or to the stored script: a command keeps it when it is
-// forwarded, retried or part of a transaction, and a stored script is compiled for each dialect that calls it.
+// standardSuffix follows the name of the client's command in RINGKV.RUN and RINGKV.LIBRARY, as in "evalsha/5". Without
+// it they use lua.Legacy. The dialect belongs to the command, not to the batch or the stored script: a command keeps
+// its dialect when it is forwarded, retried or part of a transaction, and a stored script is compiled for each dialect
+// that calls it.
 const standardMark = "/5"
 
 // dialectFor returns the dialect of new commands in a cluster that allows this batch format.
@@ -28,7 +29,8 @@ func mark(name string, d lua.Dialect) []byte {
 	return append(append(make([]byte, 0, len(name)+len(standardMark)), name...), standardMark...)
 }
 
-// askedFor returns the name of the client's command and the dialect, from the arguments of RINGKV.RUN or RINGKV.LIBRARY.
+// clientCommand returns the name of the client's command and the dialect, given the arguments of RINGKV.RUN or
+// RINGKV.LIBRARY.
 func askedFor(args [][]byte) (name []byte, d lua.Dialect) {
 	name, marked := bytes.CutSuffix(args[askedAt], []byte(standardMark))
 	if marked {
@@ -50,7 +52,7 @@ func formatOf(d lua.Dialect) int {
 	return formats.StandardLua
 }
 
-// formatOfDialect is the LaterFormat of the commands that can have the mark.
+// formatOfDialect returns the batch format required by a command that may carry the dialect suffix.
 func formatOfDialect(args [][]byte) int { return formatOf(dialectOf(args)) }
 
 // Load returns the command that executes SCRIPT LOAD in a cluster that allows this batch format.

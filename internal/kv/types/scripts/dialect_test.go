@@ -12,10 +12,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/types/scripts"
 )
 
-// miscompiled is 60 in the legacy dialect, and 0 in Lua.
+// miscompiled returns 60 in the legacy dialect and 0 in standard Lua.
 const miscompiled = "local ttl = 60 ttl = redis.call('get', 'absent') and 1 return redis.call('incrby', 'n', ttl or 0) * 0 + (ttl or 0)"
 
-// replica applies commands as they are in the log.
+// replica applies commands in their logged form.
 type replica struct {
 	t *testing.T
 	c *command.Context
@@ -27,7 +27,8 @@ func (r replica) apply(args [][]byte) string {
 	return strings.TrimSpace(strings.ReplaceAll(string(reply.Buf), "\r\n", " "))
 }
 
-// send applies what a node makes of a client's command in a cluster that allows a batch format, which the entry must have.
+// send translates a client command as a node would at the given batch format, checks that the entry requires that
+// format, and applies it.
 func (r replica) send(format int, line ...string) string {
 	args := entryOf(format, line...)
 	require.Equal(r.t, format, catalog.Commands.Executable(args).NeededFormat(args), line)

@@ -1,23 +1,23 @@
-// Package scripts has the commands that run Lua, and those that keep scripts and libraries of functions.
+// Package scripts implements the commands that run Lua and that manage scripts and function libraries.
 //
-// The server that a client talks to makes one internal command of EVAL, EVALSHA, FCALL and their like
-// (see Command). It is one entry of the log, and each replica runs the script when it applies it, with
-// the time and the random numbers of the entry. Scripts that only read run at the leader, without the log.
+// The server translates EVAL, EVALSHA, FCALL and their variants into one internal command (see Command). That command
+// is a single log entry, and each replica runs the script when it applies the entry, using the entry's timestamp and
+// random seed. Read-only scripts run on the leader and bypass the log.
 //
-// What a script calls is executed in the partition that it runs in. So it can use keys that it was not
-// given as KEYS, as long as they lie there: always in a database above 0.
+// A script's commands execute in the partition where the script runs. It can therefore use keys not declared in KEYS if
+// they are in that partition, which is always the case in databases other than 0.
 //
-// A script that fails leaves what it wrote until then, as in Redis. One that was stopped, because it took too many steps or
-// too much memory, leaves nothing.
+// A script that fails keeps its earlier writes, as in Redis. A script that is stopped for exceeding the step or memory
+// limit is rolled back.
 //
-// Each command names the dialect of Lua that it runs in, so old log entries replay as they ran: see standardMark.
+// Each command names its Lua dialect, so old log entries replay as they originally ran; see standardSuffix.
 //
-// # Where texts are
+// # Script storage
 //
-// SCRIPT LOAD puts a script into every partition. EVAL leaves it in the partition where it ran, which forgets
-// the oldest of them, so that the log has the text of a script once and its digest from then on. The server
-// keeps the texts that came through it, too, so that EVALSHA after EVAL works for keys of all partitions.
+// SCRIPT LOAD stores a script in every partition. EVAL caches it in the partition where it ran, which evicts the oldest
+// scripts. The log thus carries a script's source once and only its digest afterwards. The server also caches the
+// sources it has seen, so that EVALSHA after EVAL works for keys in any partition.
 //
-// Libraries are in all partitions. The one of slot 0 decides about changes and counts them, and the others take over what it
-// has: see Libraries.
+// Libraries are stored in every partition. The partition that owns slot 0 validates and numbers each change, and the
+// others copy its state.
 package scripts

@@ -13,14 +13,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// On the shelf for libraries the code of each has its name. Beside it, under functionPrefix and the name of
-// a function in lower case, is in which library that is. The document without a name has the number of the last change.
+// The libraries namespace maps each library name to its code, and functionPrefix plus each lowercase function name to
+// the name of its library. The entry with the empty name holds the sequence number of the last change.
 const (
-	functionPrefix  = "function:" // no library has such a name
+	functionPrefix  = "function:" // not valid in a library name
 	maxLibraryBytes = 16 << 20
 )
 
-// findFunction finds a function, or adds the error reply.
+// findFunction looks up a function. On failure it writes an error reply.
 func findFunction(st *store.Store, d lua.Dialect, name string, r *command.Reply) (p program, ok bool) {
 	library := st.Document(store.Libraries, functionPrefix+strings.ToLower(name))
 	if library == nil {
@@ -41,19 +41,20 @@ func findFunction(st *store.Store, d lua.Dialect, name string, r *command.Reply)
 	return p, false
 }
 
-// OnlyReads tells whether a function that the partition has says that it does not write. It needs the lock for reading.
+// IsReadOnlyFunction reports whether a stored function has the no-writes flag. The caller must hold the store's read
+// lock.
 func OnlyReads(st *store.Store, function string) bool {
 	p, ok := findFunction(st, lua.Standard, function, new(command.Reply))
 	return ok && p.flags&lua.NoWrites != 0
 }
 
-// library is a compiled library with what it registers.
+// library is a compiled library and the functions it registers.
 type library struct {
 	*lua.Program
 	functions []lua.Function
 }
 
-// openLibrary compiles a library. The text of an error is the reply.
+// openLibrary compiles a library. The error text is suitable as a reply.
 func openLibrary(d lua.Dialect, code []byte) (*library, error) {
 	return get(&programs.libraries[d], code, func(code []byte) (*library, error) {
 		p, err := d.CompileLibrary(code)
@@ -67,7 +68,7 @@ func openLibrary(d lua.Dialect, code []byte) (*library, error) {
 	})
 }
 
-// openStored compiles a library that was accepted earlier, perhaps in the other dialect. If it works only there, it is used so.
+// openStored compiles a previously accepted library, falling back to the other dialect if it fails in d.
 func openStored(d lua.Dialect, code []byte) (*library, error) {
 	if l, err := openLibrary(d, code); err == nil {
 		return l, nil
@@ -82,7 +83,7 @@ func otherDialect(d lua.Dialect) lua.Dialect {
 	return lua.Legacy
 }
 
-// libraries are all of a partition, by name.
+// libraries maps the names of a partition's libraries to their code.
 type libraries map[string][]byte
 
 func allLibraries(st *store.Store) libraries {
@@ -95,7 +96,7 @@ func allLibraries(st *store.Store) libraries {
 	return all
 }
 
-// add adds a library, and returns its name or why that is impossible.
+// add adds a library and returns its name.
 func (l libraries) add(d lua.Dialect, code []byte, replace bool) (name string, err error) {
 	opened, err := openLibrary(d, code)
 	if err != nil {
@@ -123,7 +124,7 @@ func (l libraries) add(d lua.Dialect, code []byte, replace bool) (name string, e
 	return name, nil
 }
 
-// save puts the libraries on the shelf, as the next change.
+// save replaces the stored libraries with l and increments the change sequence number.
 func (l libraries) save(st *store.Store, d lua.Dialect) error {
 	number, _ := tally(st, store.Libraries)
 	size := uint64(0)
@@ -148,8 +149,9 @@ func (l libraries) save(st *store.Store, d lua.Dialect) error {
 	return nil
 }
 
-// RINGKV.LIBRARY function change [arg ...]: the client's command, in the partition that decides. The reply has that of the
-// client, and all documents of the shelf with their names, for the other partitions.
+// changeLibraries implements RINGKV.LIBRARY function change [arg ...], which runs a client's FUNCTION command in the
+// partition that owns slot 0. It replies with the client's reply, followed by the name and value of each entry in the
+// namespace, for the other partitions to install.
 func changeLibraries(c *command.Context, args [][]byte, r *command.Reply) {
 	all := allLibraries(c.Store)
 	name, err := all.change(dialectOf(args), args[1:])
@@ -172,7 +174,7 @@ func changeLibraries(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 }
 
-// change does what FUNCTION LOAD, DELETE, FLUSH or RESTORE asks for.
+// change applies FUNCTION LOAD, DELETE, FLUSH or RESTORE to l.
 func (l libraries) change(d lua.Dialect, args [][]byte) (loaded string, err error) {
 	switch change := args[1]; {
 	case command.Is(change, "LOAD"):
@@ -230,7 +232,7 @@ func (l libraries) restore(d lua.Dialect, args [][]byte) error {
 	}
 	for _, code := range codes {
 		if o, err := openLibrary(d, code); err == nil && l[o.Name()] != nil && !isReplace {
-			return errText("Library " + o.Name() + " already exists") // without quotation marks, as Redis has it here
+			return errText("Library " + o.Name() + " already exists") // unquoted here, as in Redis
 		}
 		if _, err := l.add(d, code, isReplace); err != nil {
 			return err
@@ -239,7 +241,7 @@ func (l libraries) restore(d lua.Dialect, args [][]byte) error {
 	return nil
 }
 
-// RINGKV.LIBRARIES [name document ...]: what the partition that decides has after a change.
+// installLibraries implements RINGKV.LIBRARIES [name entry ...], which installs the state returned by changeLibraries.
 func takeLibraries(c *command.Context, args [][]byte, r *command.Reply) {
 	r.OK()
 	docs := args[1:]
@@ -249,7 +251,7 @@ func takeLibraries(c *command.Context, args [][]byte, r *command.Reply) {
 	before, _ := tally(c.Store, store.Libraries)
 	for i := 0; i < len(docs); i += 2 {
 		if len(docs[i]) == 0 && binary.LittleEndian.Uint64(docs[i+1]) <= before {
-			return // it has heard of a later one
+			return // this change or a later one is already installed
 		}
 	}
 	clearShelf(c.Store, store.Libraries)
@@ -263,7 +265,8 @@ func dumpFunctions(c *command.Context, _ [][]byte, r *command.Reply) {
 	r.Bulk(rdb.AppendLibraries(nil, LibraryCodes(c.Store)))
 }
 
-// LibraryCodes returns the source of each function library, ordered by name. It needs the lock for reading.
+// LibraryCodes returns the source of each function library, ordered by name. The caller must hold the store's read
+// lock.
 func LibraryCodes(st *store.Store) (codes [][]byte) {
 	all := allLibraries(st)
 	for _, name := range all.names() {

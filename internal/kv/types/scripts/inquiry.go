@@ -9,8 +9,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// inquiries are the commands that the client's server answers for a script; see command.Inquiries. The list decides what a log
-// entry does, so extending it needs a new batch format.
+// serverQueries lists the commands that the client's server answers on behalf of a script; see command.ServerQueries.
+// The list affects the outcome of log entries, so extending it requires a new batch format.
 var inquiries = []string{
 	"info", "lastsave", "pubsub", "command", "slowlog",
 	"memory|stats", "memory|doctor", "memory|malloc-stats", "cluster|info", "cluster|keyslot",
@@ -27,7 +27,7 @@ func (x *run) inquires(spec *command.Spec) bool {
 
 func (x *run) moves(spec *command.Spec) bool { return spec.Name == "move" && x.dialect != lua.Legacy }
 
-// inquire executes a command that describes the server.
+// queryServer executes a command that describes the server.
 func (x *run) inquire(spec *command.Spec, args [][]byte, r *command.Reply) {
 	if !x.c.Inquire(spec, args, r) {
 		x.strayed, x.needsServer = true, true
@@ -35,7 +35,7 @@ func (x *run) inquire(spec *command.Spec, args [][]byte, r *command.Reply) {
 	}
 }
 
-// move returns the internal command for MOVE key db, or adds the error reply and returns nil.
+// move returns the internal command for MOVE key db. On failure it writes an error reply and returns nil.
 func (x *run) move(spec *command.Spec, args [][]byte, r *command.Reply) (*command.Spec, [][]byte) {
 	to, ok := command.DatabaseArg(args[2], "", r)
 	if !ok {

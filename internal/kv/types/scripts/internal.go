@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// Internal are the commands that servers make of those of clients.
+// Internal lists the internal commands into which servers translate scripting commands.
 var Internal = []*command.Spec{
 	running, reading, loading,
 	{
@@ -22,7 +22,7 @@ var Internal = []*command.Spec{
 		Flags: command.Write | command.DenyOOM | command.Internal, Scope: command.Key, Run: changeLibraries, Group: "scripting",
 	},
 	{
-		Name: "ringkv.lesslibrary", Arity: -3, Format: format, LaterFormat: formatOfDialect, // the same for what makes room
+		Name: "ringkv.lesslibrary", Arity: -3, Format: format, LaterFormat: formatOfDialect, // for changes that free memory
 		Flags: command.Write | command.Internal, Scope: command.Key, Run: changeLibraries, Group: "scripting",
 	},
 	{
@@ -31,15 +31,15 @@ var Internal = []*command.Spec{
 	},
 }
 
-// told are the questions about scripts and libraries that any partition can answer.
+// queryHandlers holds the read-only SCRIPT and FUNCTION subcommands, which any partition can answer.
 var told = map[string]func(c *command.Context, args [][]byte, r *command.Reply){
 	"script|exists": exists, "script|show": show, "function|list": listFunctions, "function|dump": dumpFunctions, "function|stats": functionStats,
 }
 
-// IsQuestion tells whether a command asks for what is stored of scripts, for which Question is.
+// IsQuery reports whether a command reads stored scripts or libraries. See Query.
 func IsQuestion(spec *command.Spec) bool { return told[spec.FullName] != nil }
 
-// Question returns the internal command for such a one: RINGKV.SCRIPTS command subcommand [arg ...].
+// Query wraps such a command in the internal command RINGKV.SCRIPTS command subcommand [arg ...].
 func Question(spec *command.Spec, args [][]byte) (*command.Spec, [][]byte) {
 	ask := append([][]byte{[]byte(askName)}, args...)
 	return spec.Table().Lookup(ask[0]), ask
@@ -86,7 +86,8 @@ func keysOfRun(flags command.KeyFlags) []command.KeySpec {
 	return []command.KeySpec{{Flags: flags, Begin: countAt, Step: 1, ByCount: true}}
 }
 
-// shorten leaves a script out that the partition has. One that it has not may take the place of others.
+// shorten omits the source of a script that the partition already stores. Otherwise it reports that the call may evict
+// other scripts.
 func shorten(st *store.Store, args [][]byte) (short [][]byte, takesAway bool) {
 	switch {
 	case len(args[textAt]) == 0:
@@ -99,7 +100,8 @@ func shorten(st *store.Store, args [][]byte) (short [][]byte, takesAway bool) {
 	return short, false
 }
 
-// whenFull has a script run on a full node: only what it calls is refused, if that needs memory.
+// whenFull rewrites a script call for a node that is out of memory. The script still runs, but its commands that need
+// memory fail.
 func whenFull(args [][]byte, refusal string) [][]byte {
 	told := append([][]byte(nil), args...)
 	limits, _ := splitRefusal(args[refusalAt])

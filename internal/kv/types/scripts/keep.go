@@ -12,24 +12,24 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// A partition keeps on its shelves the scripts that were loaded, by digest, until SCRIPT FLUSH; and the newest of
-// those that EVAL has brought, with a number before the text, 8 bytes, by which it drops the older half
-// when they are too many. This is part of the state's meaning: replicas must drop the same scripts.
+// A partition stores scripts by digest. Scripts from SCRIPT LOAD stay until SCRIPT FLUSH. Scripts from EVAL are
+// prefixed with an 8-byte sequence number, and the older half is evicted when a limit is reached. These limits are part
+// of the replicated state machine, because all replicas must evict the same scripts.
 const (
 	maxEvaluated      = 500
 	maxEvaluatedBytes = 4 << 20
 	numberBytes       = 8
 
-	// maxLoadedBytes bounds the scripts that are loaded.
+	// maxLoadedBytes limits the total size of scripts stored by SCRIPT LOAD.
 	maxLoadedBytes = 64 << 20
 )
 
-// empty stands for an empty script, where an empty text says something else.
+// emptyScript represents the empty script, because an empty text argument means that the source was omitted.
 var empty = []byte(" ")
 
 func lower(digest []byte) []byte { return bytes.ToLower(digest) }
 
-// find returns the text of a script that the partition has, or nil.
+// findScript returns the source of a stored script, or nil.
 func find(st *store.Store, digest string) []byte {
 	if digest == "" {
 		return nil
@@ -43,8 +43,8 @@ func find(st *store.Store, digest string) []byte {
 	return nil
 }
 
-// keep keeps a script that EVAL has brought. Inside of a transaction it has no name, and is not kept: the
-// log has its text each time.
+// cacheEvalScript stores a script sent with EVAL. In a transaction the digest is empty and the script is not stored, so
+// the log carries its source every time.
 func keep(st *store.Store, digest, text []byte) {
 	if len(digest) == 0 || len(text) > maxEvaluatedBytes/4 || find(st, string(digest)) != nil {
 		return
@@ -58,7 +58,7 @@ func keep(st *store.Store, digest, text []byte) {
 	setTally(st, store.Evaluated, number, size+uint64(len(text)))
 }
 
-// dropOlder drops the older half of the scripts that EVAL has brought, and returns how many bytes the others have.
+// evictOlderHalf deletes the older half of the EVAL scripts and returns the total size of the rest.
 func dropOlder(st *store.Store) (size uint64) {
 	type kept struct {
 		digest         string
@@ -81,7 +81,8 @@ func dropOlder(st *store.Store) (size uint64) {
 	return size
 }
 
-// tally returns the last number, and the bytes, that a shelf's document without a name has.
+// readCounters returns a namespace's last sequence number and total size, which are stored in the entry with the empty
+// name.
 func tally(st *store.Store, shelf store.Shelf) (number, size uint64) {
 	if b := st.Document(shelf, ""); b != nil {
 		return binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[numberBytes:])
@@ -93,7 +94,7 @@ func setTally(st *store.Store, shelf store.Shelf, number, size uint64) {
 	st.PutDocument(shelf, "", binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, number), size))
 }
 
-// loadIn returns SCRIPT LOAD for a dialect, which decides whether the script compiles.
+// loadIn returns a SCRIPT LOAD handler that compiles scripts in dialect d.
 func loadIn(d lua.Dialect) func(*command.Context, [][]byte, *command.Reply) {
 	return func(c *command.Context, args [][]byte, r *command.Reply) { load(c, d, args[2], r) }
 }
@@ -141,7 +142,7 @@ func clearShelf(st *store.Store, shelf store.Shelf) {
 	}
 }
 
-// SCRIPT EXISTS sha1 [sha1 ...]. The server has taken out those that it knows itself: see Texts.Known.
+// SCRIPT EXISTS sha1 [sha1 ...]. An empty digest stands for a script in the server's cache; see SourceCache.MaskCached.
 func exists(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Array(len(args) - 2)
 	for _, digest := range args[2:] {

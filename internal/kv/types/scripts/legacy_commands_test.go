@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/types/scripts"
 )
 
-// evalInFormat runs a script as a cluster of a batch format does, for a user with these rights.
+// evalInFormat runs a script with the given batch format and user permissions.
 func evalInFormat(c *command.Context, format int, rights, text string) string {
 	args := [][]byte{[]byte("eval"), []byte(text), []byte("0")}
 	spec, args := scripts.Command(catalog.Commands.Lookup(args[0]), args, &scripts.Asker{Format: format, Rights: []byte(rights)})

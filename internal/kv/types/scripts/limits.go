@@ -9,24 +9,27 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/lua"
 )
 
-// Limits lower what a script may do on nodes with little memory. The node of the client decides them and writes them into the
-// command, so that every replica stops the same scripts. The zero value lowers nothing.
+// Limits restricts scripts on nodes with little memory. The client's node chooses the limits and encodes them in the
+// command, so that every replica stops the same scripts. The zero value keeps the defaults.
 //
-// They precede the refusal in its argument, from batch format 5 on: a zero byte, then both numbers as little-endian uint16.
+// From batch format 5 on, they prefix the oom-error argument as a zero byte followed by both numbers as little-endian
+// uint16.
 type Limits struct {
 	growth, memory uint16 // in MiB; see LimitsFor
 }
 
 const (
 	limitsBytes = 5
-	// freeGrowth is how many bytes a script may always add, as an ordinary write does that is admitted below the memory limit.
+	// freeGrowth is the number of bytes a script may always add, like an ordinary write admitted below the memory
+	// limit.
 	freeGrowth = 4 << 20
-	// leastMemory is the lowest limit of a script's own memory.
+	// minScriptMemory is the lower bound of a script's memory limit.
 	leastMemory = 8 << 20
 )
 
-// LimitsFor returns the limits for a script when the data may grow by room bytes and the node's budget has that capacity. A script
-// gets half of each: others may be running, and its log entry and what it overwrites take memory too.
+// LimitsFor returns the limits for a script, given the number of bytes by which the data may grow and the capacity of
+// the node's memory budget. A script gets half of each, because others may be running and because its log entry and the
+// values it overwrites also take memory.
 func LimitsFor(room, budget int64) Limits {
 	growth, memory := min(freeGrowth+max(room, 0)/2, maxGrowth), min(max(budget/2, leastMemory), lua.DefaultBytes)
 	if growth == maxGrowth && memory == lua.DefaultBytes {
@@ -35,10 +38,10 @@ func LimitsFor(room, budget int64) Limits {
 	return Limits{growth: uint16(growth >> 20), memory: uint16(memory >> 20)}
 }
 
-// lastLimits spares an allocation for each script: limits change rarely.
+// lastLimits caches the last encoding to avoid an allocation per script. Limits rarely change.
 var lastLimits atomic.Pointer[[limitsBytes]byte]
 
-// encode returns the refusal argument of a script that is not refused anything else. It must not be changed.
+// encode returns an oom-error argument that holds only the limits. The caller must not modify it.
 func (l Limits) encode(d lua.Dialect) []byte {
 	if l == (Limits{}) || d == lua.Legacy {
 		return nil
@@ -54,7 +57,7 @@ func (l Limits) encode(d lua.Dialect) []byte {
 	return last[:]
 }
 
-// splitRefusal takes the refusal argument apart.
+// decodeLimits splits the oom-error argument into the limits and the error reply.
 func splitRefusal(arg []byte) (l Limits, refusal []byte) {
 	if len(arg) < limitsBytes || arg[0] != 0 {
 		return l, arg
@@ -70,20 +73,20 @@ func (l Limits) memoryBytes() int64 {
 	return min(int64(l.memory)<<20, lua.DefaultBytes)
 }
 
-// allowedGrowth returns how many bytes the script may add before it is stopped for lack of memory. The scripts of one log entry
-// were given the same room, so they share it.
+// allowedGrowth returns the number of bytes the script may add before it is stopped. Scripts in one log entry share the
+// allowance, because their limits were computed from the same free memory.
 func (x *run) allowedGrowth() int64 {
 	if x.limits.growth == 0 {
 		return maxGrowth
 	}
 	allowed := int64(x.limits.growth) << 20
 	if x.c.IsGathered() {
-		allowed = min(allowed, x.limits.memoryBytes()) // it is copied several times on its way to the partitions
+		allowed = min(allowed, x.limits.memoryBytes()) // the data is copied several times on its way to the partitions
 	}
 	return max(allowed-x.c.Grown(), freeGrowth)
 }
 
-// outOfRoom is the reply of a script that adds more than allowedGrowth.
+// oomReply returns the error reply for a script that exceeds allowedGrowth.
 func (x *run) outOfRoom() string {
 	return fmt.Sprintf("%s The script added more than the %d MiB available, and its writes were rolled back.",
 		command.ErrOOM, x.allowedGrowth()>>20)
@@ -100,7 +103,7 @@ func (x *run) execute(spec *command.Spec, args [][]byte, r *command.Reply) {
 
 // publish queues a message until the script has ended. In the Standard dialect, a script's messages must fit into half of its memory.
 func (x *run) publish(m command.Message, r *command.Reply) {
-	const overhead = 64 // bytes of a queued message beside its channel and text
+	const overhead = 64 // per-message bytes in addition to channel and payload
 	size, most := int64(len(m.Channel)+len(m.Text)+overhead), x.limits.memoryBytes()/2
 	if x.dialect != lua.Legacy && x.published > 0 && x.published+size > most {
 		r.Error(fmt.Sprintf("ERR a script can publish at most %d MiB: split the messages across several scripts", most>>20))

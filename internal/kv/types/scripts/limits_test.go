@@ -14,7 +14,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/types/scripts"
 )
 
-// limited returns the call for a script on a node with 16 MiB of room and as much budget: it may add 12 MiB and hold 8.
+// limited returns a script call for a node with 16 MiB free and a 16 MiB budget. The script may add 12 MiB of data and
+// use 8 MiB of memory.
 func limited(format int, words ...string) *command.Call {
 	var args [][]byte
 	for _, w := range words {

@@ -6,7 +6,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/lua"
 )
 
-// compiled are programs by their dialect and text. What a program is follows from these alone, so all partitions share them.
+// programCache caches compiled programs by dialect and source. Compilation depends on nothing else, so all partitions
+// share the cache.
 type compiled struct {
 	scripts   [dialects]recent[*lua.Program]
 	libraries [dialects]recent[*library]
@@ -16,7 +17,7 @@ type compiled struct {
 
 const dialects = lua.Standard + 1
 
-// compiledBytes is how much text the newest programs have that are kept.
+// programCacheBytes limits the source size of one cache generation.
 const compiledBytes = 16 << 20
 
 var programs = &compiled{
@@ -26,12 +27,12 @@ var programs = &compiled{
 	machines:  sync.Pool{New: func() any { return lua.New() }},
 }
 
-// script returns a script. The text of an error is the reply.
+// script returns the compiled script. The error text is suitable as a reply.
 func (p *compiled) script(d lua.Dialect, text []byte) (*lua.Program, error) {
 	return get(&p.scripts[d], text, d.Compile)
 }
 
-// get returns what make makes of a text, from the last time if that was not long ago.
+// getOrBuild returns the cached value for text, building and caching it on a miss.
 func get[V any](from *recent[V], text []byte, make func([]byte) (V, error)) (V, error) {
 	if v, ok := from.get(text); ok {
 		return v, nil

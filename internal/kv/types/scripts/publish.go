@@ -18,8 +18,9 @@ func MayPublish(spec *command.Spec, args [][]byte, withoutText bool) bool {
 		slices.ContainsFunc(args[fixedArgs:], func(a []byte) bool { return command.Is(a, "PUBLISH") || command.Is(a, "SPUBLISH") })
 }
 
-// PublishBeside returns a script call that executes publish, a PUBLISH or SPUBLISH command, in the partition of another script
-// call. The caller has checked the user's permissions. It returns false if the other call is malformed.
+// PublishInPartitionOf returns a script call that executes publish, a PUBLISH or SPUBLISH command, in the partition of
+// another script call. The caller must have checked the user's permissions. It returns false if the other call is
+// malformed.
 func PublishBeside(spec *command.Spec, args, publish [][]byte) (*command.Spec, [][]byte, bool) {
 	keys, ok := command.ParseInt(args[countAt])
 	if !ok || keys < 0 || keys > int64(len(args)-fixedArgs) {

@@ -7,9 +7,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// rights are what a user may do in a script, as the log has it, so that all replicas decide alike whatever
-// has become of the user. The text is the user's name, and a line for each of his selectors with rules as
-// in ACL, but that commands are named one by one: all with some exceptions, or some.
+// permissions are a user's permissions as recorded in the log entry, so that all replicas reach the same decision even
+// if the user changes later. The encoding is the user name followed by one line of ACL rules per selector. Commands are
+// listed individually, either as an allow list or as exceptions to +@all.
 type rights struct {
 	user      string
 	selectors []selector
@@ -18,7 +18,7 @@ type rights struct {
 type selector struct {
 	keys     []pattern
 	channels []string
-	all      bool            // commands are allowed, but for those named
+	all      bool            // if set, commands is a deny list
 	commands map[string]bool // by full name
 }
 
@@ -27,7 +27,7 @@ type pattern struct {
 	reads, writes bool
 }
 
-// rightsOf reads the rights of a user; nil: all.
+// cachedPermissions parses encoded permissions. For empty text it returns nil, which allows everything.
 func rightsOf(text []byte) *rights {
 	if len(text) == 0 {
 		return nil
@@ -64,7 +64,7 @@ func (s *selector) add(rule string) {
 	}
 }
 
-// problem returns the error reply if the user may not execute a command.
+// check returns an error reply if the user may not execute the command, and "" otherwise.
 func (r *rights) problem(spec *command.Spec, args [][]byte) string {
 	problem := "User " + r.user + " has no permissions to run the '" + spec.FullName + "' command"
 	for i := range r.selectors {

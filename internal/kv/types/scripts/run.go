@@ -10,21 +10,21 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// maxSteps is how many instructions a script may take, and its commands as they are counted: some 250,000 writes, in
-// a fraction of a second. A longer one would hold up heartbeats, and all who use its partition. It is part of what
-// scripts mean: replicas must stop the same ones.
+// maxSteps limits a script's instructions plus the cost of its commands. It allows about 250,000 writes, which take a
+// fraction of a second. A longer script would delay heartbeats and all other clients of its partition. All replicas
+// must use the same value so that they stop the same scripts.
 const maxSteps = 15_000_000
 
 const noScript = "NOSCRIPT No matching script. Please use EVAL."
 
-// program is what a client has asked for: a script, or a function of a library.
+// program is a script or a library function.
 type program struct {
 	*lua.Program
 	flags    lua.Flags
-	function string // its name; empty: it is a script
+	function string // function name; empty for a script
 }
 
-// RINGKV.RUN asked refusal rights name text numkeys [anchor] [key ...] [arg ...]
+// RINGKV.RUN command oom-error permissions name text numkeys [anchor] [key ...] [arg ...]
 func execute(c *command.Context, args [][]byte, r *command.Reply) {
 	if c.TakesLong(math.MaxInt) {
 		return
@@ -62,13 +62,14 @@ func execute(c *command.Context, args [][]byte, r *command.Reply) {
 	c.InLegacyScript = false
 }
 
-// direct runs a script that no server has prepared: with all rights, and in the dialect that such log entries always had.
+// runUnprepared runs a script call that was not translated by a server. It runs with all permissions and in the legacy
+// dialect, as such log entries always have.
 func direct(c *command.Context, args [][]byte, r *command.Reply) {
 	spec, run := Command(c.Table.Lookup(args[0]), args, &Asker{Database: c.Database, Databases: c.Databases})
 	spec.Run(c, run, r)
 }
 
-// run runs the program. If it is stopped, or needs a key that is not here, nothing is left of what it did.
+// run runs the program. Its effects are rolled back if it is stopped or needs a key from another partition.
 func (x *run) run(p program, env *lua.Env, r *command.Reply) {
 	c := x.c
 	database, whole, messages, reply := c.Database, c.Whole, len(c.Messages), len(r.Buf)
@@ -104,7 +105,7 @@ func (x *run) run(p program, env *lua.Env, r *command.Reply) {
 			c.AddGrown(x.grown)
 		}
 	}
-	if !x.strayed && command.IsElsewhere(r.Buf[reply:]) { // a script's own words: the node must not run it again for them
+	if !x.strayed && command.IsElsewhere(r.Buf[reply:]) { // alter the script's own reply so that the node does not retry
 		r.Buf = append(r.Buf[:len(r.Buf)-len("\r\n")], ".\r\n"...)
 	}
 }
@@ -116,7 +117,7 @@ func (x *run) strayReply() string {
 	return command.ErrElsewhere
 }
 
-// seed returns what decides about math.random: for a write it is the same on all replicas.
+// seed returns the seed for math.random. For a write it is the same on all replicas.
 func seed(c *command.Context, args [][]byte) uint64 {
 	if string(args[0]) == runName {
 		return c.Random()
@@ -132,7 +133,7 @@ func nameOf(args [][]byte) []byte {
 	return Digest(args[textAt])
 }
 
-// findProgram finds what is to be run, or adds the error reply.
+// findProgram returns the script or function to run. On failure it writes an error reply.
 func findProgram(c *command.Context, asked string, args [][]byte, r *command.Reply) (p program, ok bool) {
 	if isFunction(asked) {
 		return findFunction(c.Store, dialectOf(args), string(args[nameAt]), r)
@@ -156,7 +157,7 @@ func findProgram(c *command.Context, asked string, args [][]byte, r *command.Rep
 	return p, true
 }
 
-// split divides keys and other arguments, or adds the error reply.
+// splitKeys separates keys from other arguments. On failure it writes an error reply.
 func split(asked string, args [][]byte, r *command.Reply) (keys, rest [][]byte, ok bool) {
 	all := args[fixedArgs:]
 	switch n, isInt := command.ParseInt(args[countAt]); {
@@ -174,7 +175,7 @@ func split(asked string, args [][]byte, r *command.Reply) (keys, rest [][]byte, 
 	return nil, nil, false
 }
 
-// admit decides what the script may do, by what it says of itself, or adds the error reply.
+// admit applies the script's declared flags and reports whether it may run. If not, it writes an error reply.
 func (x *run) admit(flags lua.Flags, onlyReads bool, r *command.Reply) bool {
 	x.reads = onlyReads
 	if flags&lua.Declared == 0 {

@@ -35,7 +35,7 @@ func TestOnlyTheNewestScriptsOfEvalAreKept(t *testing.T) {
 	require.Zero(t, c.Store.Documents(store.Scripts)+c.Store.Documents(store.Evaluated))
 }
 
-// runOf returns the internal command for a line of a client.
+// runOf returns the internal command for a client command.
 func runOf(line ...string) (*command.Spec, [][]byte) {
 	args := make([][]byte, len(line))
 	for i, word := range line {

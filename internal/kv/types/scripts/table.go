@@ -7,7 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// format is that of the batches which have scripts.
+// format is the first batch format that supports scripts.
 const format = formats.Scripts
 
 const (
@@ -19,7 +19,7 @@ const (
 		"rerun with those keys included. PUBLISH returns 0 in a script. "
 )
 
-// runSpec is a command that runs a script: the server makes another one of it, see Command.
+// runSpec returns the spec of a command that runs a script. The server translates such commands; see Command.
 func runSpec(name, syntax, since, summary string, flags command.Flags, keys command.KeyFlags, difference string) *command.Spec {
 	return &command.Spec{
 		Name: name, Syntax: syntax, Arity: -3, Format: format,
@@ -32,7 +32,7 @@ func runSpec(name, syntax, since, summary string, flags command.Flags, keys comm
 
 const arguments = " numkeys [key [key ...]] [arg [arg ...]]"
 
-// Commands are those of clients.
+// Commands lists the scripting commands available to clients.
 var Commands = []*command.Spec{
 	runSpec("eval", "script"+arguments, "2.6.0", "Runs a Lua script atomically on the server.", command.MayWrite, anyKey, limits+places),
 	runSpec("evalsha", "sha1"+arguments, "2.6.0", "Runs a cached script, identified by its SHA-1 digest.", command.MayWrite, anyKey,
@@ -143,7 +143,7 @@ var functionCommands = []*command.Spec{
 	{Name: "help", Arity: 2, Flags: command.Loading | command.Stale, Since: "7.0.0", Summary: "Describes each subcommand."},
 }
 
-// changeSpec is a command that changes the libraries: the server sees that all partitions get them.
+// changeSpec returns the spec of a command that changes libraries. The server propagates the change to all partitions.
 func changeSpec(name, syntax string, arity int, flags command.Flags, summary, difference string) *command.Spec {
 	return &command.Spec{
 		Name: name, Syntax: syntax, Arity: arity,

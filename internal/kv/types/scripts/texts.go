@@ -2,13 +2,13 @@ package scripts
 
 import "sync"
 
-// recent is a map of what was used last: when the young ones are many they become the old ones, and what
-// was old is forgotten, unless it has been used since.
+// generationalCache approximates an LRU cache with two generations. When the young generation is full it replaces the
+// old one. A hit in the old generation copies the entry to the young one.
 type recent[V any] struct {
 	mu         sync.Mutex
 	young, old map[string]sized[V]
-	bytes      int // of the young ones
-	limit      int // for that
+	bytes      int // size of young
+	limit      int // maximum size of young
 }
 
 type sized[V any] struct {
@@ -29,7 +29,7 @@ func (m *recent[V]) get(key []byte) (v V, ok bool) {
 	return e.value, ok
 }
 
-// put adds a value that takes so many bytes.
+// put adds a value of the given size.
 func (m *recent[V]) put(key []byte, v V, bytes int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -39,7 +39,7 @@ func (m *recent[V]) put(key []byte, v V, bytes int) {
 }
 
 func (m *recent[V]) add(key string, v V, bytes int) {
-	const each = 200 // what an entry takes beside its bytes
+	const each = 200 // per-entry overhead in bytes
 	if m.bytes += bytes + each; m.bytes > m.limit || m.young == nil {
 		m.young, m.old, m.bytes = map[string]sized[V]{}, m.young, bytes+each
 	}
@@ -52,14 +52,14 @@ func (m *recent[V]) clear() {
 	m.young, m.old, m.bytes = nil, nil, 0
 }
 
-// textBytes is how much of the newest scripts a server keeps, and as much of older ones.
+// sourceCacheBytes is the size of each of a SourceCache's two generations.
 const textBytes = 8 << 20
 
-// Texts are the scripts that came through a server by EVAL, by digest: whoever has sent one there can run it
-// by EVALSHA. Any goroutine may use them. Nil knows none.
+// SourceCache holds the scripts that a server has received, by digest, so that a client can follow EVAL with EVALSHA on
+// the same server. It is safe for concurrent use. Lookups in a nil cache always miss.
 type Texts struct{ recent recent[[]byte] }
 
-// NewTexts returns an empty collection.
+// NewSourceCache returns an empty cache.
 func NewTexts() *Texts { return &Texts{recent[[]byte]{limit: textBytes}} }
 
 func (t *Texts) find(digest []byte) []byte {
@@ -70,7 +70,7 @@ func (t *Texts) find(digest []byte) []byte {
 	return text
 }
 
-// keep keeps a script, and tells whether it was there before.
+// put caches a script and reports whether it was already cached.
 func (t *Texts) keep(digest, text []byte) (before bool) {
 	if t == nil {
 		return false
@@ -81,13 +81,14 @@ func (t *Texts) keep(digest, text []byte) (before bool) {
 	return before
 }
 
-// Keep keeps a script that is being loaded.
+// Add caches a script sent with SCRIPT LOAD.
 func (t *Texts) Keep(text []byte) { t.keep(Digest(text), text) }
 
-// Forget forgets all, as SCRIPT FLUSH asks for.
+// Clear empties the cache, for SCRIPT FLUSH.
 func (t *Texts) Forget() { t.recent.clear() }
 
-// Known returns SCRIPT EXISTS as a partition gets it: a digest that is known here is empty.
+// MaskCached returns a copy of the SCRIPT EXISTS arguments, to be sent to a partition, in which cached digests are
+// empty.
 func (t *Texts) Known(args [][]byte) [][]byte {
 	out := append([][]byte(nil), args...)
 	for i, digest := range args[2:] {
@@ -98,7 +99,7 @@ func (t *Texts) Known(args [][]byte) [][]byte {
 	return out
 }
 
-// Count returns how many scripts are known, and how many bytes they have.
+// Count returns the number and total size of the cached scripts.
 func (t *Texts) Count() (scripts, bytes int) {
 	t.recent.mu.Lock()
 	defer t.recent.mu.Unlock()

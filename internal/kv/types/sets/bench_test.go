@@ -15,8 +15,8 @@ import (
 
 var largeSet = flag.Int("large-set", 200_000, "members of the largest set that is measured")
 
-// BenchmarkSet shows what a command takes in sets of different sizes: in one of 10,000,000 members
-// at most about twice what it takes with 10,000.
+// BenchmarkSet measures commands on sets of various sizes. With 10,000,000 members, a command should take at most about
+// twice as long as with 10,000.
 func BenchmarkSet(b *testing.B) {
 	for _, n := range []int{10, 10_000, *largeSet} {
 		c, r := catalogtest.NewContext(), new(command.Reply)

@@ -10,8 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// combination gives the members of several sets' intersection, union or difference to f, until
-// that returns false.
+// A combination calls f for each member of the intersection, union or difference of sets, until f returns false.
 type combination func(sets []keyspace.Set, f func(member []byte) bool)
 
 // SINTER key [key ...]
@@ -70,7 +69,7 @@ func interCount(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Int(found)
 }
 
-// open opens sets to read, or adds the error reply.
+// open opens sets for reading. On failure it writes an error reply.
 func open(c *command.Context, keys [][]byte, r *command.Reply) ([]keyspace.Set, bool) {
 	sets := make([]keyspace.Set, len(keys))
 	for i, key := range keys {
@@ -89,7 +88,7 @@ func total(sets []keyspace.Set) (members int) {
 	return members
 }
 
-// least returns how many members the smallest set has.
+// minSize returns the size of the smallest set.
 func least(sets []keyspace.Set) int {
 	members := math.MaxInt
 	for i := range sets {
@@ -98,7 +97,7 @@ func least(sets []keyspace.Set) int {
 	return members
 }
 
-// reply replies with what a combination of sets has, which looks at so many members.
+// replyCombined replies with a combination of sets. The members function estimates how many members it visits.
 func reply(c *command.Context, keys [][]byte, combine combination, members func([]keyspace.Set) int, r *command.Reply) {
 	sets, ok := open(c, keys, r)
 	if !ok || c.TakesLong(members(sets)) {
@@ -119,7 +118,7 @@ func reply(c *command.Context, keys [][]byte, combine combination, members func(
 	c.Keep(found.Buf)
 }
 
-// keep makes a key hold what a combination of sets has, whatever it held before.
+// storeCombined replaces the destination key's value with a combination of sets and replies with its size.
 func keep(c *command.Context, args [][]byte, combine combination, r *command.Reply) {
 	sets, ok := open(c, args[2:], r)
 	if !ok || !r.HasRoom(0, total(sets)) {
@@ -137,7 +136,7 @@ func keep(c *command.Context, args [][]byte, combine combination, r *command.Rep
 	r.Int(int64(result.Len()))
 }
 
-// intersection begins with the smallest set, since it looks at all of its members.
+// intersection iterates over the smallest set and looks up each member in the others.
 func intersection(sets []keyspace.Set, f func(member []byte) bool) {
 	slices.SortStableFunc(sets, func(a, b keyspace.Set) int { return cmp.Compare(a.Len(), b.Len()) })
 	sets[0].Each(0, func(member []byte) bool {
@@ -154,7 +153,7 @@ func isInAll(sets []keyspace.Set, member []byte) bool {
 	return true
 }
 
-// allOf is the union, with members that several sets have as often.
+// eachMember visits the members of all sets, including duplicates.
 func allOf(sets []keyspace.Set, f func(member []byte) bool) {
 	more := true
 	for i := 0; i < len(sets) && more; i++ {
@@ -165,7 +164,7 @@ func allOf(sets []keyspace.Set, f func(member []byte) bool) {
 	}
 }
 
-// eachOnce is the union.
+// eachDistinct visits each member of the union once.
 func eachOnce(sets []keyspace.Set, f func(member []byte) bool) {
 	if len(sets) == 1 {
 		allOf(sets, f)
@@ -181,7 +180,7 @@ func eachOnce(sets []keyspace.Set, f func(member []byte) bool) {
 	})
 }
 
-// difference is what the first set has and none of the others.
+// difference visits the members of the first set that are in no other set.
 func difference(sets []keyspace.Set, f func(member []byte) bool) {
 	others := sets[1:]
 	sets[0].Each(0, func(member []byte) bool {

@@ -5,8 +5,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// The lengths of what commands keep at argument 1 that combine others: at most those, since
-// members may be in several sets or in none of them.
+// unionLength and the functions below return the destination key of a store command and an upper bound on the size of
+// its result.
 
 func unionLength(st *store.Store, args [][]byte) (key []byte, length int64) {
 	for _, source := range args[2:] {

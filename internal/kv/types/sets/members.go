@@ -42,7 +42,7 @@ func move(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	if !from.Exists() { // then the destination may be anything
+	if !from.Exists() { // the destination's type is not checked
 		r.Int(0)
 		return
 	}
@@ -62,7 +62,7 @@ func move(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	to.Add(args[3])
-	from.Save() // not earlier: what the other door has seen may move now
+	from.Save() // only now, because saving may move the destination's data
 	to.Save()
 	r.Int(1)
 }

@@ -30,8 +30,8 @@ func randomMember(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 }
 
-// randomMembers gives so many members, or for a negative count as many, of which some may come
-// several times.
+// randomMembers replies with up to count distinct members or, if count is negative, with -count members that may
+// repeat.
 func randomMembers(c *command.Context, key []byte, count int64, r *command.Reply) {
 	set, ok := c.Set(key, r)
 	if !ok || c.TakesLong(int(max(count, -count))) {
@@ -56,8 +56,8 @@ func randomMembers(c *command.Context, key []byte, count int64, r *command.Reply
 	}
 }
 
-// addChosen adds members by their numbers to a reply that began at from, and tells whether it
-// is not too long.
+// addChosen appends the members with the given indexes to a reply that starts at offset from. It reports whether the
+// reply is within the size limit.
 func addChosen(set *keyspace.Set, chosen []int, from int, r *command.Reply) bool {
 	for _, i := range chosen {
 		if r.Bulk(set.At(i)); !r.Fits(from, fewer) {

@@ -5,10 +5,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
-// fewer is what to do instead of asking for a reply that is too long.
+// replyTooLargeHint is the advice in the error for an oversized reply.
 const fewer = "read the members with SSCAN, or ask for fewer of them"
 
-// has returns what SISMEMBER replies.
+// has returns 1 if member is in set, and 0 otherwise.
 func has(set *keyspace.Set, member []byte) int64 {
 	if set.Has(member) {
 		return 1
@@ -16,7 +16,8 @@ func has(set *keyspace.Set, member []byte) int64 {
 	return 0
 }
 
-// addAll adds all members to a reply that began at from, and tells whether it is not too long.
+// addAll appends all members to a reply that starts at offset from. It reports whether the reply is within the size
+// limit.
 func addAll(set *keyspace.Set, from int, r *command.Reply) (fits bool) {
 	fits = true
 	set.Each(0, func(member []byte) bool {

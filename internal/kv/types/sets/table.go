@@ -1,4 +1,4 @@
-// Package sets has the commands about sets.
+// Package sets implements the set commands.
 package sets
 
 import (
@@ -6,13 +6,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
-// format is that of the batches which have sets.
+// format is the first batch format that supports sets.
 const format = formats.Collections
 
-// order is how commands differ that return many members.
+// memberOrderNote documents how commands that return many members differ from Redis.
 const order = "Member order differs from Redis: integers are not sorted."
 
-// Commands are those about sets.
+// Commands lists the set commands.
 var Commands = []*command.Spec{
 	{
 		Name: "sadd", Syntax: "key member [member ...]", Arity: -3, Format: format,
@@ -168,7 +168,7 @@ var Commands = []*command.Spec{
 	},
 }
 
-// intoFirst is a destination at argument 1 and the keys behind it, which are read.
+// storeKeySpecs describes a destination key at argument 1, followed by the source keys.
 func intoFirst(destination command.KeyFlags) []command.KeySpec {
 	return []command.KeySpec{
 		{Flags: destination, Begin: 1, Step: 1},

@@ -6,14 +6,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// addOptions are what may stand before the scores of ZADD.
+// addOptions are the options of ZADD.
 type addOptions struct {
 	onlyNew, onlyOld       bool // NX, XX
 	onlyHigher, onlyLower  bool // GT, LT
 	countChanged, increase bool // CH, INCR
 }
 
-// parse reads options and returns what follows them.
+// parse consumes leading options and returns the remaining arguments.
 func (o *addOptions) parse(args [][]byte) (pairs [][]byte) {
 	for i, arg := range args {
 		switch {
@@ -36,8 +36,8 @@ func (o *addOptions) parse(args [][]byte) (pairs [][]byte) {
 	return nil
 }
 
-// problem returns the error reply for options that do not fit together, or to so many arguments
-// behind them; empty: none.
+// validate returns an error reply if the options conflict with each other or with the number of remaining arguments,
+// and "" otherwise.
 func (o *addOptions) problem(pairs int) string {
 	switch {
 	case pairs == 0 || pairs%2 != 0:
@@ -52,8 +52,8 @@ func (o *addOptions) problem(pairs int) string {
 	return ""
 }
 
-// next returns the score that a member gets, given the one that it has, if it is there, and
-// whether the options let it get one.
+// next returns a member's new score, given its old score if it exists, and reports whether the options allow the
+// update.
 func (o *addOptions) next(old float64, isThere bool, given float64) (score float64, allowed bool) {
 	switch {
 	case !isThere:

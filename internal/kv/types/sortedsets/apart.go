@@ -7,7 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// mPopApart is ZMPOP for sorted sets in different partitions. It reads only the members that it may pop.
+// mPopPhases implements ZMPOP for keys in different partitions. It reads only the members that it may pop.
 func mPopApart(args [][]byte) *command.Steps {
 	var refusal command.Reply
 	keys, from, count, ok := PopManyArgs(args[1:], &refusal)

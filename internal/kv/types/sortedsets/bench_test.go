@@ -16,8 +16,8 @@ import (
 
 var largeSortedSet = flag.Int("large-sorted-set", 200_000, "members of the largest sorted set that is measured")
 
-// BenchmarkSortedSet shows what a command takes in sorted sets of different sizes: in one of
-// 10,000,000 members at most about twice what it takes with 10,000.
+// BenchmarkSortedSet measures commands on sorted sets of various sizes. With 10,000,000 members, a command should take
+// at most about twice as long as with 10,000.
 func BenchmarkSortedSet(b *testing.B) {
 	for _, n := range []int{10, 10_000, *largeSortedSet} {
 		c, r := catalogtest.NewContext(), new(command.Reply)

@@ -78,22 +78,23 @@ func interCount(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Int(n)
 }
 
-// combination is several keys that are combined, and how.
+// combination describes a union, intersection or difference of several keys.
 type combination struct {
 	command string
-	// of returns the result in any order.
+	// compute returns the result, unsorted.
 	of func(b *combination) []scored
-	// What the command does not take, or does: weights, scores in the reply, a limit.
+	// These flags select the accepted options: unweighted rejects WEIGHTS and AGGREGATE, stores and counts reject
+	// WITHSCORES, and counts accepts LIMIT.
 	unweighted, stores, counts bool
 
 	sources    []source
 	aggregate  func(a, b float64) float64
 	withScores bool
-	limit      int64 // 0: none
+	limit      int64 // 0 means no limit
 }
 
-// parse reads numkeys key [key ...] and the options, or adds the error reply. A key of a wrong type
-// is found before a wrong option.
+// parse parses numkeys key [key ...] and the options. On failure it writes an error reply. Type errors take precedence
+// over invalid options.
 func (b *combination) parse(c *command.Context, args [][]byte, r *command.Reply) bool {
 	n, ok := command.IntArg(args[0], r)
 	switch {
@@ -122,7 +123,8 @@ func (b *combination) parse(c *command.Context, args [][]byte, r *command.Reply)
 	return true
 }
 
-// option reads an option and returns how many arguments it has, or 0 after adding the error reply.
+// option parses one option and returns the number of arguments consumed. On failure it writes an error reply and
+// returns 0.
 func (b *combination) option(args [][]byte, r *command.Reply) int {
 	switch {
 	case !b.unweighted && len(args) > len(b.sources) && command.Is(args[0], "WEIGHTS"):
@@ -160,7 +162,7 @@ func (b *combination) option(args [][]byte, r *command.Reply) int {
 	return 0
 }
 
-// members returns how many there are in all sources.
+// totalMembers returns the sum of the sizes of all sources.
 func (b *combination) members() (n int) {
 	for i := range b.sources {
 		n += b.sources[i].len()

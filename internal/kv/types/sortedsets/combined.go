@@ -6,13 +6,13 @@ import (
 	"slices"
 )
 
-// scored is a member of a combination. The name lies in the store's memory.
+// scoredMember is a member of a combination's result. The member aliases the store's memory.
 type scored struct {
 	member []byte
 	score  float64
 }
 
-// result returns what a combination has, in the order of a sorted set.
+// result returns the combination's members, ordered by score and then by member.
 func (b *combination) result() []scored {
 	out := b.of(b)
 	slices.SortFunc(out, func(a, b scored) int {
@@ -21,12 +21,13 @@ func (b *combination) result() []scored {
 	return out
 }
 
-// smallestFirst is the order in which scores are aggregated, and saves work.
+// sortSourcesBySize puts the smallest sources first. This determines the order of score aggregation and reduces
+// lookups.
 func (b *combination) smallestFirst() {
 	slices.SortStableFunc(b.sources, func(a, b source) int { return cmp.Compare(a.len(), b.len()) })
 }
 
-// union has a member of any source once.
+// union returns the distinct members of all sources.
 func union(b *combination) (out []scored) {
 	b.smallestFirst()
 	places := map[string]int{}
@@ -52,7 +53,7 @@ func intersection(b *combination) (out []scored) {
 	return out
 }
 
-// eachInAll calls f for the members that all sources have, until it returns false.
+// eachInIntersection calls f for each member common to all sources, until f returns false.
 func (b *combination) eachInAll(f func(member []byte, score float64) bool) {
 	b.smallestFirst()
 	others := b.sources[1:]
@@ -68,7 +69,7 @@ func (b *combination) eachInAll(f func(member []byte, score float64) bool) {
 	})
 }
 
-// difference is what the first source has and none of the others.
+// difference returns the members of the first source that are in no other source.
 func difference(b *combination) (out []scored) {
 	others := b.sources[1:]
 	b.sources[0].each(func(member []byte, score float64) bool {

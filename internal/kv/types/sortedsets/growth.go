@@ -6,7 +6,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// The lengths of what commands keep at argument 1 that read other keys: at most those.
+// rangeLength and the functions below return the destination key of a store command and an upper bound on the size of
+// its result.
 
 func rangeLength(st *store.Store, args [][]byte) (key []byte, length int64) {
 	return args[1], lengthOf(st, args[2])
@@ -35,7 +36,7 @@ func diffLength(st *store.Store, args [][]byte) (key []byte, length int64) {
 	return args[1], length
 }
 
-// sourceArgs returns the keys that are read of destination numkeys key [key ...].
+// sourceArgs returns the source keys of a command of the form destination numkeys key [key ...].
 func sourceArgs(args [][]byte) [][]byte {
 	n, ok := command.ParseInt(args[2])
 	if !ok || n < 1 || n > int64(len(args)-3) {

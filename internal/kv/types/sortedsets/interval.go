@@ -7,7 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
-// order is by what an interval is given.
+// rangeKind specifies how the bounds of an interval are interpreted.
 type order uint8
 
 const (
@@ -16,24 +16,24 @@ const (
 	byName
 )
 
-// interval is members that follow each other.
+// interval is a contiguous range of members.
 type interval struct {
 	by          order
-	start, stop int64 // byRank: as for ZRANGE
+	start, stop int64 // inclusive ranks, for byRank
 	low, high   bound
 }
 
-// bound is an end of an interval.
+// bound is one end of a score or lexicographic interval.
 type bound struct {
 	score float64
 	name  []byte
-	// open: what is at the bound is not in the interval.
+	// exclusive is set if members equal to the bound are outside the interval.
 	open bool
-	// beyond all names: below them if negative, above them if positive.
+	// infinity is negative for "-", positive for "+", and 0 otherwise.
 	beyond int
 }
 
-// parseInterval reads two arguments, or adds the error reply.
+// parseInterval parses the two bounds of an interval. On failure it writes an error reply.
 func parseInterval(by order, low, high []byte, r *command.Reply) (v interval, ok bool) {
 	v.by = by
 	switch by {
@@ -56,7 +56,7 @@ func parseInterval(by order, low, high []byte, r *command.Reply) (v interval, ok
 	return v, true
 }
 
-// parseScore reads what strtod does: nothing is 0, and blanks may stand before the number.
+// parseScore parses a score bound as strtod does: an empty string is 0, and leading white space is ignored.
 func (b *bound) parseScore(arg []byte) bool {
 	arg = command.CString(arg)
 	if len(arg) > 0 && arg[0] == '(' {
@@ -70,7 +70,7 @@ func (b *bound) parseScore(arg []byte) bool {
 	return ok
 }
 
-// parseName reads -, +, (name or [name.
+// parseLex parses a lexicographic bound: "-", "+", "(member" or "[member".
 func (b *bound) parseName(arg []byte) bool {
 	if len(arg) == 0 {
 		return false
@@ -86,8 +86,7 @@ func (b *bound) parseName(arg []byte) bool {
 	return false
 }
 
-// find returns the numbers of the first member and of the one after the last. With back, ranks
-// count from the highest score.
+// find returns the interval as a half-open range of indexes. If reverse is set, ranks count from the highest score.
 func (v *interval) find(set *keyspace.SortedSet, back bool) (from, to int) {
 	switch v.by {
 	case byRank:
@@ -103,7 +102,7 @@ func (v *interval) find(set *keyspace.SortedSet, back bool) (from, to int) {
 	return from, max(from, to)
 }
 
-// before returns how many members come before the bound, or with orAt also at it.
+// countBefore returns the number of members below the bound, including those equal to it if inclusive is set.
 func (b *bound) before(set *keyspace.SortedSet, orAt bool) int {
 	switch {
 	case b.beyond < 0:
@@ -114,7 +113,7 @@ func (b *bound) before(set *keyspace.SortedSet, orAt bool) int {
 	return set.Before(b.name, orAt)
 }
 
-// ranks returns the places from start to stop, which count from the end if they are negative.
+// rankRange converts inclusive ranks to a half-open range of indexes. Negative ranks count from the end.
 func ranks(start, stop, n int64) (from, to int) {
 	if start < 0 {
 		start = max(n+start, 0)

@@ -36,7 +36,7 @@ func reverseRank(c *command.Context, args [][]byte, r *command.Reply) {
 	place(c, args, "zrevrank", Highest, r)
 }
 
-// place replies how many members are between one and an end.
+// replyRank replies with a member's rank, counted from the given end.
 func place(c *command.Context, args [][]byte, name string, from End, r *command.Reply) {
 	withScore := len(args) > 3
 	switch {

@@ -10,15 +10,15 @@ import (
 // End is one of the two ends of a sorted set.
 type End bool
 
-// The ends.
+// The ends of a sorted set, by score.
 const (
 	Lowest  End = false
 	Highest End = true
 )
 
-// Pop takes the member at an end out of the first of the sorted sets that has one, and replies with
-// the key, the member and its score. It returns false, and adds nothing, if all are empty. A key of
-// another type before that gets the error reply.
+// Pop removes one member from the given end of the first non-empty sorted set and replies with the key, member and
+// score. If it reaches a key of another type first, it writes an error reply. If all keys are empty, it writes nothing
+// and returns false.
 func Pop(c *command.Context, keys [][]byte, from End, r *command.Reply) (answered bool) {
 	return popFirst(c, keys, r, func(key []byte, set *keyspace.SortedSet) {
 		r.Array(3)
@@ -30,8 +30,7 @@ func Pop(c *command.Context, keys [][]byte, from End, r *command.Reply) (answere
 	})
 }
 
-// PopMany takes up to count members out of the first of the sorted sets that has some, and replies
-// with the key and an array of pairs: each member with its score. The rest is as for Pop.
+// PopMany is like Pop but removes up to count members. It replies with the key and an array of member-score pairs.
 func PopMany(c *command.Context, keys [][]byte, from End, count int, r *command.Reply) (answered bool) {
 	return popFirst(c, keys, r, func(key []byte, set *keyspace.SortedSet) {
 		begin, n := len(r.Buf), min(count, set.Len())
@@ -64,7 +63,7 @@ func popFirst(c *command.Context, keys [][]byte, r *command.Reply, pop func(key 
 	return false
 }
 
-// first is the number of the first of n members that are at the end.
+// first returns the lowest index among the n members at end e.
 func (e End) first(set *keyspace.SortedSet, n int) int {
 	if e == Highest {
 		return set.Len() - n
@@ -72,8 +71,7 @@ func (e End) first(set *keyspace.SortedSet, n int) int {
 	return 0
 }
 
-// each calls f for n members, beginning at the end, until it returns false. It returns what f
-// returned last.
+// each calls f for n members, starting at end e, until f returns false. It returns the last result of f.
 func (e End) each(set *keyspace.SortedSet, n int, f func(member []byte, score float64) bool) (more bool) {
 	if e == Highest {
 		return walk(set, set.Len()-n, set.Len(), true, f)
@@ -81,8 +79,8 @@ func (e End) each(set *keyspace.SortedSet, n int, f func(member []byte, score fl
 	return walk(set, 0, n, false, f)
 }
 
-// walk calls f for the members from one number up to another, or with back the other way, until it
-// returns false. It returns what f returned last; true if there are none.
+// walk calls f for the members with indexes in [from, to), in descending order if reverse is set, until f returns
+// false. It reports whether f never returned false.
 func walk(set *keyspace.SortedSet, from, to int, back bool, f func(member []byte, score float64) bool) (more bool) {
 	left, more := to-from, true
 	if left <= 0 {
@@ -101,10 +99,10 @@ func walk(set *keyspace.SortedSet, from, to int, back bool, f func(member []byte
 	return more
 }
 
-// take takes n members out of a key's sorted set, from number i on.
+// removeRange removes n members starting at index i and saves the set.
 func take(c *command.Context, key []byte, set *keyspace.SortedSet, i, n int) {
 	if n == set.Len() {
-		c.Store.Delete(key) // which does not look at each
+		c.Store.Delete(key) // avoids visiting each member
 		return
 	}
 	set.RemoveRange(i, n)
@@ -136,7 +134,7 @@ func pop(c *command.Context, args [][]byte, from End, r *command.Reply) {
 	}
 	n := int(min(count, int64(set.Len())))
 	l := list(r, true)
-	if len(args) == 2 && n == 1 { // no pairs, whatever the version
+	if len(args) == 2 && n == 1 { // a flat array, even in RESP3
 		r.Array(2)
 		member, score := set.At(from.first(&set, 1))
 		r.Bulk(member)
@@ -157,7 +155,7 @@ func mPop(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 }
 
-// PopManyArgs reads numkeys key [key ...] <MIN | MAX> [COUNT count], or adds the error reply.
+// PopManyArgs parses numkeys key [key ...] <MIN | MAX> [COUNT count]. On failure it writes an error reply.
 func PopManyArgs(args [][]byte, r *command.Reply) (keys [][]byte, from End, count int, ok bool) {
 	n, ok := command.IntBetween(args[0], 1, math.MaxInt64, "ERR numkeys should be greater than 0", r)
 	if !ok {

@@ -43,7 +43,7 @@ func randomArgs(args [][]byte, r *command.Reply) (count int64, withScores, ok bo
 	return count, withScores, true
 }
 
-// shortestMember returns a lower bound of the bytes that one of count drawn members takes.
+// shortestMember returns a lower bound on the reply size of each of count randomly drawn members.
 func shortestMember(set *keyspace.SortedSet, count int64, withScores bool) int {
 	shortest := command.Shortest(count, set.Len(), func(i int) int {
 		member, _ := set.At(i)
@@ -55,8 +55,8 @@ func shortestMember(set *keyspace.SortedSet, count int64, withScores bool) int {
 	return shortest
 }
 
-// randomMembers gives so many members, or for a negative count as many, of which some may come
-// several times.
+// randomMembers replies with up to count distinct members or, if count is negative, with -count members that may
+// repeat.
 func randomMembers(c *command.Context, key []byte, count int64, withScores bool, r *command.Reply) {
 	set, ok := c.SortedSet(key, r)
 	if !ok || c.TakesLong(int(max(count, -count))) {

@@ -6,18 +6,18 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// selection is what ZRANGE and its older forms ask for.
+// rangeQuery holds the parsed arguments of ZRANGE and its older variants.
 type selection struct {
 	interval
-	// chosen: the name of the command says by what, and from which end.
+	// fixedMode is set if the command name determines the range kind and direction.
 	chosen        bool
 	back          bool
 	withScores    bool
-	offset, limit int64 // a negative limit is none
+	offset, limit int64 // a negative limit means no limit
 }
 
-// parse reads low and high, or with back high and low, and the options behind them, or adds the
-// error reply.
+// parse parses the bounds and options. Score and lexicographic bounds are swapped in a reverse query. On failure it
+// writes an error reply.
 func (s *selection) parse(args [][]byte, stores bool, r *command.Reply) bool {
 	s.limit = -1
 	if !s.parseOptions(args[2:], stores, r) {
@@ -69,7 +69,7 @@ func (s *selection) parseOptions(options [][]byte, stores bool, r *command.Reply
 	return true
 }
 
-// find returns the numbers of the first member and of the one after the last.
+// find returns the selected members as a half-open range of indexes.
 func (s *selection) find(set *keyspace.SortedSet) (from, to int) {
 	from, to = s.interval.find(set, s.back)
 	if s.by == byRank {
@@ -119,7 +119,7 @@ func reverseRangeByName(c *command.Context, args [][]byte, r *command.Reply) {
 	reply(c, args, selection{chosen: true, back: true, interval: interval{by: byName}}, r)
 }
 
-// reply replies with the members that are selected.
+// replyRange parses a range query and replies with the selected members.
 func reply(c *command.Context, args [][]byte, s selection, r *command.Reply) {
 	if !s.parse(args[2:], false, r) {
 		return
@@ -156,7 +156,7 @@ func rangeStore(c *command.Context, args [][]byte, r *command.Reply) {
 	keep(c, args[1], &result, r)
 }
 
-// keep makes a key hold a new sorted set, whatever it held before, and replies with its length.
+// storeResult replaces the key's value with result and replies with its size.
 func keep(c *command.Context, key []byte, result *keyspace.SortedSet, r *command.Reply) {
 	if result.Len() == 0 && c.Item(key).Exists() {
 		c.Store.Delete(key)

@@ -5,10 +5,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
-// fewer is what to do instead of asking for a reply that is too long.
+// replyTooLargeHint is the advice in the error for an oversized reply.
 const fewer = "ask for fewer members, or read them with ZSCAN"
 
-// addScoreOf adds the score of a member, or null if it is not there.
+// addScoreOf appends a member's score, or null if the member does not exist.
 func addScoreOf(set *keyspace.SortedSet, member []byte, r *command.Reply) {
 	if score, isThere := set.Score(member); isThere {
 		r.Double(score)
@@ -17,17 +17,17 @@ func addScoreOf(set *keyspace.SortedSet, member []byte, r *command.Reply) {
 	r.Null()
 }
 
-// listing is a reply with members. Those with scores are one long array in version 2 of the
-// protocol, and pairs in version 3.
+// memberWriter writes a reply that lists members. With scores, the reply is a flat array in RESP2 and an array of pairs
+// in RESP3.
 type listing struct {
 	*command.Reply
-	from       int // where the reply began
+	from       int // offset of the reply in Buf
 	withScores bool
 }
 
 func list(r *command.Reply, withScores bool) listing { return listing{r, len(r.Buf), withScores} }
 
-// begin says how many members follow.
+// begin writes the array header for n members.
 func (l listing) begin(n int) {
 	if l.withScores && l.Proto < 3 {
 		n *= 2
@@ -35,7 +35,7 @@ func (l listing) begin(n int) {
 	l.Array(n)
 }
 
-// add adds a member and tells whether the reply is not too long.
+// add appends a member and reports whether the reply is within the size limit.
 func (l listing) add(member []byte, score float64) (fits bool) {
 	if l.withScores && l.Proto >= 3 {
 		l.Array(2)

@@ -7,14 +7,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// ParseScore reads a score as Redis does: decimal, hexadecimal or infinite, and neither too large
-// nor too small for 64 bits.
+// ParseScore parses a score as Redis does. It accepts decimal, hexadecimal and infinite values, and rejects values that
+// overflow or underflow a float64.
 func ParseScore(b []byte) (float64, bool) {
 	f, fits, ok := command.ParseFloat(b)
 	return f, ok && fits
 }
 
-// scoreArg reads an argument, or adds the error reply.
+// scoreArg parses a score argument. On failure it replies with errMsg.
 func scoreArg(b []byte, instead string, r *command.Reply) (float64, bool) {
 	f, ok := ParseScore(b)
 	if !ok {
@@ -23,8 +23,8 @@ func scoreArg(b []byte, instead string, r *command.Reply) (float64, bool) {
 	return f, ok
 }
 
-// appendAllDigits adds a score as ZSCAN of Redis does for a skiplist: with all 17 digits, even if
-// fewer tell the same.
+// appendAllDigits formats a score with 17 significant digits, even if fewer would round-trip, as ZSCAN does in Redis
+// for the skiplist encoding.
 func appendAllDigits(dst []byte, score float64) []byte {
 	if math.IsInf(score, 0) {
 		return command.AppendDouble(dst, score)

@@ -8,8 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// source is one of several keys that are combined: a sorted set, or a set, whose members have the
-// score 1.
+// source is one input of a combination: a sorted set, or a set whose members all have score 1.
 type source struct {
 	sorted keyspace.SortedSet
 	set    keyspace.Set
@@ -17,7 +16,7 @@ type source struct {
 	weight float64
 }
 
-// openSource opens a key to read, or adds the error reply.
+// openSource opens a key for reading. On failure it writes an error reply.
 func openSource(c *command.Context, key []byte, r *command.Reply) (s source, ok bool) {
 	s.weight = 1
 	if s.isSet = c.Item(key).Kind == store.Set; s.isSet {
@@ -35,7 +34,7 @@ func (s *source) len() int {
 	return s.sorted.Len()
 }
 
-// score returns the weighted score of a member, which may be no number, and whether it is there.
+// score returns a member's weighted score, which may be NaN, and reports whether the member exists.
 func (s *source) score(member []byte) (score float64, isThere bool) {
 	if s.isSet {
 		return s.weight, s.set.Has(member)
@@ -53,11 +52,11 @@ func (s *source) each(f func(member []byte, score float64) bool) {
 	s.sorted.Each(0, func(member []byte, score float64) bool { return f(member, orZero(s.weigh(score))) })
 }
 
-// weigh rounds at once, so that no processor does it only after the next addition: all replicas
-// must have the same.
+// weigh applies the source's weight. The explicit conversion prevents a fused multiply-add, whose rounding would make
+// replicas on different CPUs diverge.
 func (s *source) weigh(score float64) float64 { return float64(score * s.weight) } //nolint:unconvert // see above
 
-// orZero makes 0 of what is no number, such as infinity times 0.
+// zeroIfNaN maps NaN, such as infinity times 0, to 0.
 func orZero(score float64) float64 {
 	if math.IsNaN(score) {
 		return 0
@@ -65,7 +64,7 @@ func orZero(score float64) float64 {
 	return score
 }
 
-// Ways to make one score of two.
+// sum, minScore and maxScore are the AGGREGATE functions.
 
 func sum(a, b float64) float64 { return orZero(a + b) }
 

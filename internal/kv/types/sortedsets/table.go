@@ -1,5 +1,4 @@
-// Package sortedsets has the commands about sorted sets. Those that wait for members are built on
-// its functions Pop and PopMany.
+// Package sortedsets implements the sorted set commands. Their blocking variants are in package waiting.
 package sortedsets
 
 import (
@@ -9,10 +8,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
-// format is that of the batches which have sorted sets.
+// format is the first batch format that supports sorted sets.
 const format = formats.Collections
 
-// Commands are those about sorted sets.
+// Commands lists the sorted set commands.
 var Commands = slices.Concat(memberCommands, rangeCommands, combiningCommands)
 
 var memberCommands = []*command.Spec{
@@ -126,7 +125,7 @@ var memberCommands = []*command.Spec{
 	},
 }
 
-// countedKeys are as many as the argument says that stands before them.
+// countedKeys returns the key spec for keys preceded by a numkeys argument at index count.
 func countedKeys(count int, flags command.KeyFlags) []command.KeySpec {
 	return []command.KeySpec{{Flags: flags, Begin: count, Step: 1, ByCount: true}}
 }

@@ -83,5 +83,5 @@ var combiningCommands = []*command.Spec{
 	},
 }
 
-// intoFirst is a destination at argument 1 and counted keys behind it, which are read.
+// storeKeySpecs describes a destination key at argument 1, followed by numkeys and the source keys.
 var intoFirst = append(command.OneKey(command.KeyOW|command.KeyUpdate), countedKeys(2, command.KeyRO|command.KeyAccess)...)

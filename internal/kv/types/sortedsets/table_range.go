@@ -3,9 +3,9 @@ package sortedsets
 import "github.com/ringkv/ringkv/internal/kv/command"
 
 const (
-	// rangeComplexity is that of commands that return what follows each other.
+	// rangeComplexity is the complexity of commands that return a contiguous range.
 	rangeComplexity = "O(log(N)+M) for M members to return"
-	// byOrder is how intervals of names differ.
+	// lexOrderNote documents how lexicographic ranges differ from Redis.
 	byOrder = "If the scores differ and put members out of lexicographic order, the result can differ from Redis, where it is also " +
 		"unspecified."
 )

@@ -7,19 +7,19 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// options are what follows the key.
+// options are the options of SORT and SORT_RO.
 type options struct {
-	by     *pattern // nil: elements are sorted by themselves
-	asIs   bool     // BY without a *: nothing is sorted
+	by     *pattern // nil sorts by the elements themselves
+	asIs   bool     // BY pattern without a *
 	desc   bool
 	alpha  bool
 	offset int64
-	count  int64 // below 0: all
+	count  int64 // negative means all
 	gets   []pattern
-	store  []byte // nil: reply
+	store  []byte // destination key; nil to reply with the result
 }
 
-// parse reads the options of a call, or adds the error reply.
+// parse parses the options of a call. On failure it writes an error reply.
 func parse(args [][]byte, mayStore bool, r *command.Reply) (o options, ok bool) {
 	in := ring.Prefix(args[1])
 	o.count = -1
@@ -58,7 +58,8 @@ func parse(args [][]byte, mayStore bool, r *command.Reply) (o options, ok bool) 
 	return o, true
 }
 
-// stayIn tells whether the patterns can name only keys in the slot of a key, or adds the error reply.
+// checkSameSlot reports whether the patterns can only name keys in the same slot as key. If not, it writes an error
+// reply.
 func (o *options) stayIn(key []byte, r *command.Reply) bool {
 	option := ""
 	if slices.ContainsFunc(o.gets, func(p pattern) bool { return p.star >= 0 && !p.staysIn(key) }) {
@@ -74,7 +75,7 @@ func (o *options) stayIn(key []byte, r *command.Reply) bool {
 	return option == ""
 }
 
-// readsOthers tells whether a call reads keys that it does not name.
+// readsUndeclaredKeys reports whether a call reads other keys through BY or GET patterns.
 func readsOthers(args [][]byte) bool {
 	o, ok := parse(args, true, new(command.Reply))
 	if !ok {
@@ -88,13 +89,13 @@ func readsOthers(args [][]byte) bool {
 	return o.by != nil
 }
 
-// leavesSlot tells whether a call may read keys that are not in the slot of its own.
+// leavesSlot reports whether a call may read keys outside the slot of the sorted key.
 func leavesSlot(_ *command.Spec, args [][]byte) bool {
 	o, ok := parse(args, true, new(command.Reply))
 	return ok && !o.stayIn(args[1], new(command.Reply))
 }
 
-// limits returns which of n elements are wanted.
+// limitRange returns the half-open range of n elements that LIMIT selects.
 func (o *options) limits(n int) (from, to int) {
 	from = int(min(max(o.offset, 0), int64(n)))
 	if o.count < 0 {

@@ -9,14 +9,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// pattern names what belongs to an element: the key that it makes with the element in place of its
-// star, or of the hash there the field after an arrow.
+// pattern is a BY or GET pattern. Substituting an element for its * yields a key. An optional "->field" suffix selects
+// a field of the hash at that key.
 type pattern struct {
-	in    []byte // what stands before the names of keys in the database
+	in    []byte // prefix of the database's stored key names
 	key   []byte
-	star  int    // where it is in key; below 0: there is none
-	field []byte // nil: the key holds a string
-	self  bool   // #: the element itself
+	star  int    // index of * in key, or -1
+	field []byte // nil if the key holds a string
+	self  bool   // the pattern "#", which yields the element itself
 }
 
 var arrow = []byte("->")
@@ -32,10 +32,10 @@ func parsePattern(arg, in []byte) pattern {
 	return p
 }
 
-// staysIn tells whether all keys that the pattern can name are in the slot of a key: only a hash tag
-// before the star makes sure of that.
+// isInSlotOf reports whether every key that the pattern can name is in the same slot as key. That requires a complete
+// hash tag before the *.
 func (p *pattern) staysIn(key []byte) bool {
-	if len(p.in) > 0 { // the whole database is
+	if len(p.in) > 0 { // a single-partition database has only one slot
 		return true
 	}
 	before := p.key[:p.star]
@@ -43,7 +43,7 @@ func (p *pattern) staysIn(key []byte) bool {
 	return open >= 0 && bytes.IndexByte(before[open:], '}') > 1 && ring.Slot(before) == ring.Slot(key)
 }
 
-// find returns what belongs to an element; false: nothing does.
+// lookup returns the value that the pattern selects for an element, and reports whether it exists.
 func (p *pattern) find(c *command.Context, element []byte) (value []byte, found bool) {
 	switch {
 	case p.self:
@@ -53,7 +53,7 @@ func (p *pattern) find(c *command.Context, element []byte) (value []byte, found 
 	}
 	key := append(append(append(append(c.Scratch(), p.in...), p.key[:p.star]...), element...), p.key[p.star+1:]...)
 	c.Keep(key)
-	c.Reaches(key) // where keys are brought together, this one is needed
+	c.Reaches(key) // records the key as needed in a cross-partition run
 	it := c.Item(key)
 	switch {
 	case !it.Exists():

@@ -32,7 +32,7 @@ func (o *options) run(c *command.Context, key []byte, r *command.Reply) {
 		return
 	}
 	if o.asIs && (o.store != nil || c.InScript) && s.eachBack == nil {
-		o.asIs, o.alpha = false, true // as Redis does, where the order of a set is nobody's
+		o.asIs, o.alpha = false, true // sets are unordered, so sort for determinism, as Redis does
 	}
 	elements, ok := o.choose(c, &s, r)
 	switch {
@@ -46,7 +46,7 @@ func (o *options) run(c *command.Context, key []byte, r *command.Reply) {
 
 const lessOfIt = "use LIMIT"
 
-// values calls f with what is wanted of the elements, until it returns false.
+// values calls f with each element, or with the result of each GET pattern for it, until f returns false.
 func (o *options) values(c *command.Context, elements [][]byte, f func(value []byte, found bool) bool) {
 	for _, element := range elements {
 		if len(o.gets) == 0 && !f(element, true) {
@@ -73,9 +73,9 @@ func (o *options) reply(c *command.Context, elements [][]byte, r *command.Reply)
 	})
 }
 
-// keep makes a list of what is wanted and replies with its length. Missing values are empty there.
+// storeResult stores the result as a list and replies with its length. Missing values become empty strings.
 func (o *options) keep(c *command.Context, elements [][]byte, r *command.Reply) {
-	var values [][]byte // copies: they must not lie in the store when it changes
+	var values [][]byte // cloned, because writing to the store invalidates its memory
 	size, fits := 0, true
 	o.values(c, elements, func(value []byte, _ bool) bool {
 		values = append(values, bytes.Clone(value))
@@ -98,7 +98,7 @@ func (o *options) keep(c *command.Context, elements [][]byte, r *command.Reply) 
 	r.Int(int64(l.Len()))
 }
 
-// sample is how many elements tell how long the others are.
+// sampleSize is the number of elements sampled to estimate the result's size.
 const sample = 16
 
 // storedLength estimates how many bytes SORT with STORE stores.

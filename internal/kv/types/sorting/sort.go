@@ -9,26 +9,26 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// maxSorted is how many elements are sorted: nobody can change the partition meanwhile.
+// maxSorted limits the number of elements to sort, because writes to the partition are blocked during the sort.
 const maxSorted = 1 << 20
 
 const (
 	// sliceBytes and entryBytes are the sizes of a slice header and of an entry.
 	sliceBytes, entryBytes = 24, 64
-	// freeWork is the working memory up to which a sort is not charged to the memory budget.
+	// unchargedWorkBytes is the working memory up to which a sort is not charged to the memory budget.
 	freeWork = 64 << 10
 )
 
-// entry is an element with what it is sorted by.
+// entry is an element and its sort key.
 type entry struct {
 	element []byte
 	number  float64
 	text    []byte
-	found   bool // what it is sorted by; without it, it has the number 0 and comes before all texts
+	found   bool // a missing sort key counts as 0, or sorts first with ALPHA
 }
 
-// choose returns the elements that are wanted, in order, or adds the error reply. They lie in the
-// store's memory.
+// selectElements returns the sorted and limited elements, which alias the store's memory. On failure it writes an error
+// reply.
 func (o *options) choose(c *command.Context, s *source, r *command.Reply) (elements [][]byte, ok bool) {
 	from, to := o.limits(s.length)
 	seen := s.length
@@ -99,7 +99,7 @@ func (o *options) compare(a, b entry) int {
 	return c
 }
 
-// number reads what elements are sorted by as strtod does: blanks may come first, and nothing is 0.
+// parseSortKey parses a numeric sort key as strtod does: an empty string is 0, and leading white space is ignored.
 func number(text []byte) (float64, bool) {
 	if text = command.CString(text); len(text) == 0 {
 		return 0, true

@@ -48,12 +48,12 @@ func TestOtherKeysSayHowToSortAndWhatToReturn(t *testing.T) {
 		{"SORT {t}l GET # GET {t}h*->f GET {t}w* GET {t}w1", "*12 $1 1 $3 one $2 30 $-1 $1 2 $-1 $2 20 $-1 $1 3 $-1 $-1 $-1"},
 		{"SORT {t}l GET {t}w* STORE {t}m", ":3"},
 		{"LRANGE {t}m 0 -1", "*3 $2 30 $2 20 $0"},
-		{"SORT {t}l GET {t}h* STORE {t}m", ":3"}, // a hash is no string
+		{"SORT {t}l GET {t}h* STORE {t}m", ":3"}, // the key is a hash, not a string
 		{"LRANGE {t}m 0 -1", "*3 $0  $0  $0"},
 	} {
 		require.Equal(t, test[1], catalogtest.Run(t, c, strings.Fields(test[0])...), test[0])
 	}
-	c.Partitions = 2 // the other one may have the keys
+	c.Partitions = 2 // the keys may now be in another partition
 	for _, pattern := range []string{"w*", "{u}w*", "*{t}", "{}w*", "{*t}"} {
 		reply := catalogtest.Run(t, c, "SORT", "{t}l", "BY", pattern)
 		require.Contains(t, reply, "BY option of SORT denied", pattern)
@@ -62,7 +62,7 @@ func TestOtherKeysSayHowToSortAndWhatToReturn(t *testing.T) {
 	}
 }
 
-// TestOnePartitionHasAllKeys: patterns may name any of them, as in one Redis.
+// With one partition, patterns may name any key, as in standalone Redis.
 func TestOnePartitionHasAllKeys(t *testing.T) {
 	catalogtest.Script(t,
 		"RPUSH l 1 2", ":2",

@@ -5,16 +5,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// source is the elements of a key, which lie in the store's memory.
+// source iterates over the elements of a key. They alias the store's memory.
 type source struct {
 	length int
 	each   func(from int, f func(element []byte) bool)
-	// eachBack is each down to the first; nil: there is no order.
+	// eachBack iterates in reverse. It is nil for unordered sets.
 	eachBack func(from int, f func(element []byte) bool)
 }
 
-// open returns the elements of a key; without such a key there are none. A key of a type that cannot
-// be sorted gets the error reply.
+// open returns the elements of a key, or an empty source if the key does not exist. If the key's type cannot be sorted,
+// it writes an error reply.
 func open(c *command.Context, key []byte, r *command.Reply) (s source, ok bool) {
 	it := c.Item(key)
 	switch {
@@ -41,7 +41,8 @@ func open(c *command.Context, key []byte, r *command.Reply) (s source, ok bool) 
 	return source{}, false
 }
 
-// take returns elements in the order in which they are, back from the end if there is one.
+// slice returns the elements in [from, to) in stored order. If reverse is set and the source is ordered, it counts from
+// the end.
 func (s *source) take(from, to int, back bool) [][]byte {
 	if from >= to {
 		return nil

@@ -1,4 +1,4 @@
-// Package sorting has SORT and SORT_RO, which are about lists, sets and sorted sets.
+// Package sorting implements SORT and SORT_RO for lists, sets and sorted sets.
 package sorting
 
 import (
@@ -17,7 +17,8 @@ const (
 var difference = fmt.Sprintf("On the cluster port, a BY or GET pattern that contains * must start with the key's hash tag, "+
 	"such as {tag}, except in a single-partition database. Sorts at most 1,048,576 elements, and the result is limited to %d MiB.", command.MaxReplyBytes>>20)
 
-// sortFormat returns the format of batches from which on builds find what patterns name in databases above 0.
+// sortFormat returns the batch format that a call requires. Resolving patterns in databases other than 0 needs format
+// 4.
 func sortFormat(args [][]byte) int {
 	if ring.IsMarked(args[1]) {
 		return formats.Databases
@@ -25,7 +26,7 @@ func sortFormat(args [][]byte) int {
 	return formats.Collections
 }
 
-// Commands are those that sort.
+// Commands lists SORT and SORT_RO.
 var Commands = []*command.Spec{
 	{
 		Name:   "sort",

@@ -9,7 +9,7 @@ import (
 
 const errOldID = "ERR The ID specified in XADD is equal or smaller than the target stream top item"
 
-// maxEntryBytes is how long the names and values of an entry may be together, so that a reply can have it.
+// maxEntryBytes limits the total size of an entry's field names and values, so that the entry fits in a reply.
 const maxEntryBytes = command.MaxValueBytes
 
 // XADD key [NOMKSTREAM] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]
@@ -53,13 +53,13 @@ func xAdd(c *command.Context, args [][]byte, r *command.Reply) {
 	addID(r, id)
 }
 
-// next returns the ID of a new entry, which is above the last one, or adds the error reply.
+// next returns the ID for a new entry, which must be greater than last. On failure it writes an error reply.
 func (a *additions) next(c *command.Context, last keyspace.ID, r *command.Reply) (id keyspace.ID, ok bool) {
 	switch {
 	case last == keyspace.MaxID:
 		r.Error("ERR The stream has exhausted the last possible ID, unable to add more items")
 		return id, false
-	case !a.given: // the time of the log, which never goes back
+	case !a.given: // use the log's timestamp, which never decreases
 		if id = (keyspace.ID{Ms: uint64(c.Now)}); id.Ms <= last.Ms {
 			id, _ = last.Next()
 		}

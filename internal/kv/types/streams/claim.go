@@ -7,17 +7,17 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
-// claim is which entries a consumer takes over from others, and what is noted about them.
+// claimOptions selects the entries that a consumer claims and the delivery state to record for them.
 type claim struct {
-	idle      int64 // for at least so many milliseconds
-	delivered int64 // when they count as given out
-	count     int64 // how often they were; -1: once more than before
-	force     bool  // also those that nobody has
+	idle      int64 // in milliseconds
+	delivered int64 // Unix milliseconds
+	count     int64 // -1 increments the current count
+	force     bool  // also claim entries that are not pending
 	justID    bool
 	last      keyspace.ID
 }
 
-// parse reads options, or adds the error reply.
+// parse parses XCLAIM options. On failure it writes an error reply.
 func (x *claim) parse(c *command.Context, options [][]byte, r *command.Reply) (ok bool) {
 	x.delivered, x.count = -1, -1
 	number := func(arg []byte, name string) (int64, bool) {
@@ -89,7 +89,7 @@ func xClaim(c *command.Context, args [][]byte, r *command.Reply) {
 		e, isThere := s.Get(id)
 		switch {
 		case !isThere:
-			s.Acknowledge(&g, id) // nobody can work on it any more
+			s.Acknowledge(&g, id) // the entry was deleted, so it is no longer pending
 			continue
 		case !isPending && !x.force, isPending && x.idle > 0 && c.Now-p.Delivered < x.idle, len(claimed.Buf) > readBytes:
 			continue
@@ -113,7 +113,7 @@ func (x *claim) add(r *command.Reply, e *keyspace.StreamEntry) {
 	}
 }
 
-// take gives an entry to the consumer.
+// assign transfers a pending entry to the consumer.
 func (x *claim) take(c *command.Context, s *keyspace.Stream, g *keyspace.Group, consumer *keyspace.Consumer, name []byte, p keyspace.Pending) {
 	switch p.Delivered = x.delivered; {
 	case x.count >= 0:
@@ -128,7 +128,7 @@ func (x *claim) take(c *command.Context, s *keyspace.Stream, g *keyspace.Group, 
 	}
 }
 
-// mostClaimed is what Redis takes for COUNT.
+// maxClaimCount is the largest COUNT that Redis accepts.
 const mostClaimed = math.MaxInt64 / 16
 
 // XAUTOCLAIM key group consumer min-idle-time start [COUNT count] [JUSTID]

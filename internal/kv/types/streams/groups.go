@@ -7,13 +7,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
-// notSo is the error for a subcommand whose arguments make no sense.
+// subcommandError writes the error reply for a subcommand with invalid arguments.
 func notSo(args [][]byte, r *command.Reply) {
 	r.Error("ERR unknown subcommand or wrong number of arguments for '" + string(command.CString(args[1])) + "'. Try " +
 		strings.ToUpper(string(args[0])) + " HELP.")
 }
 
-// groupOptions are what may stand behind XGROUP CREATE and SETID.
+// groupOptions are the options of XGROUP CREATE and XGROUP SETID.
 type groupOptions struct {
 	make bool
 	read int64
@@ -43,7 +43,7 @@ func parseGroupOptions(args [][]byte, creates bool, r *command.Reply) (o groupOp
 	return o, true
 }
 
-// openForGroup opens the stream of an XGROUP subcommand, which must be there unless it may be made.
+// openForGroup opens the stream of an XGROUP subcommand. The stream must exist unless mayCreate is set.
 func openForGroup(c *command.Context, args [][]byte, mayMake bool, r *command.Reply) (s keyspace.Stream, ok bool) {
 	if s, ok = c.Stream(args[2], r); !ok || s.Exists() || mayMake {
 		return s, ok
@@ -53,7 +53,7 @@ func openForGroup(c *command.Context, args [][]byte, mayMake bool, r *command.Re
 	return s, false
 }
 
-// openOldGroup is openForGroup for subcommands that need the group, too.
+// openExistingGroup is like openForGroup but also returns the group, which must exist.
 func openOldGroup(c *command.Context, args [][]byte, r *command.Reply) (s keyspace.Stream, g keyspace.Group, ok bool) {
 	if s, ok = openForGroup(c, args, false, r); !ok {
 		return s, g, false

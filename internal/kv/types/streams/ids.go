@@ -11,11 +11,11 @@ import (
 
 const errID = "ERR Invalid stream ID specified as stream command argument"
 
-// longestID is how many bytes an ID may have, zeros before its numbers included.
+// maxIDLen is the maximum length of an ID argument, including leading zeros.
 const longestID = 127
 
-// parseID reads an ID. If it has only the time, the number is missing. Without strict - and + stand for
-// the lowest and the highest.
+// parseID parses a stream ID, using defaultSeq if it has no sequence number. Unless strict is set, "-" and "+" denote
+// the lowest and highest IDs.
 func parseID(arg []byte, missing uint64, strict bool) (id keyspace.ID, ok bool) {
 	if len(arg) > longestID {
 		return id, false
@@ -39,7 +39,7 @@ func parseID(arg []byte, missing uint64, strict bool) (id keyspace.ID, ok bool) 
 	return id, ok
 }
 
-// parseNumber reads what strtoull takes for a whole number that is not negative.
+// parseNumber parses a non-negative integer as strtoull does.
 func parseNumber(b []byte) (uint64, bool) {
 	b = bytes.TrimLeft(b, " \t\n\v\f\r")
 	if len(b) > 1 && b[0] == '+' && b[1] != '+' {
@@ -49,7 +49,7 @@ func parseNumber(b []byte) (uint64, bool) {
 	return n, err == nil
 }
 
-// idArg reads an ID that has to be one, or adds the error reply.
+// idArg parses an explicit ID. On failure it writes an error reply.
 func idArg(arg []byte, r *command.Reply) (keyspace.ID, bool) {
 	id, ok := parseID(arg, 0, true)
 	if !ok {
@@ -58,7 +58,7 @@ func idArg(arg []byte, r *command.Reply) (keyspace.ID, bool) {
 	return id, ok
 }
 
-// idArgs reads several: none of them is used before all make sense.
+// idArgs parses a list of IDs, so that all are validated before any is used.
 func idArgs(args [][]byte, r *command.Reply) (ids []keyspace.ID, ok bool) {
 	ids = make([]keyspace.ID, len(args))
 	for i, arg := range args {
@@ -69,8 +69,7 @@ func idArgs(args [][]byte, r *command.Reply) (ids []keyspace.ID, ok bool) {
 	return ids, true
 }
 
-// startArg reads from which ID on a range is: one after a bracket is not in it. If it makes no sense it
-// adds the error reply.
+// startArg parses the start of an ID range, which a "(" prefix makes exclusive. On failure it writes an error reply.
 func startArg(arg []byte, r *command.Reply) (id keyspace.ID, ok bool) {
 	inside, isOpen := afterBracket(arg)
 	if id, ok = parseID(inside, 0, isOpen); !ok {
@@ -85,7 +84,7 @@ func startArg(arg []byte, r *command.Reply) (id keyspace.ID, ok bool) {
 	return id, ok
 }
 
-// endArg is startArg for up to which ID it is.
+// endArg is like startArg for the end of a range.
 func endArg(arg []byte, r *command.Reply) (id keyspace.ID, ok bool) {
 	inside, isOpen := afterBracket(arg)
 	if id, ok = parseID(inside, math.MaxUint64, isOpen); !ok {

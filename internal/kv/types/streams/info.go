@@ -7,7 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
-// openOld opens a stream that must be there, or adds the error reply.
+// openExisting opens a stream that must exist. On failure it writes an error reply.
 func openOld(c *command.Context, key []byte, r *command.Reply) (s keyspace.Stream, ok bool) {
 	if s, ok = c.Stream(key, r); ok && !s.Exists() {
 		r.Error(command.ErrNoSuchKey)
@@ -21,7 +21,7 @@ func addNumber(r *command.Reply, name string, n int64) {
 	r.Int(n)
 }
 
-// addRead adds how many entries a group has got, or null if nobody can tell.
+// addEntriesRead appends the number of entries that a group has read, or null if it is unknown.
 func addRead(r *command.Reply, g *keyspace.Group) {
 	r.BulkString("entries-read")
 	if g.Read < 0 {
@@ -67,7 +67,7 @@ func infoStream(c *command.Context, args [][]byte, r *command.Reply) {
 	state, first := s.State(), s.First()
 	gone := int64(state.Added) - int64(s.Len())
 	nodes := int64(0)
-	if s.Len() > 0 { // as many as Redis has if none was deleted
+	if s.Len() > 0 { // the node count in Redis, assuming no XDEL
 		nodeEntries := int64(s.NodeEntries())
 		nodes = (gone%nodeEntries + int64(s.Len()) + nodeEntries - 1) / nodeEntries
 	}
@@ -97,7 +97,8 @@ func infoStream(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 }
 
-// list adds an array of up to so many replies, which each makes as long as add returns true.
+// collectArray appends an array of at most limit replies. The each callback writes one reply at a time, calls add after
+// each, and stops when add returns false.
 func list(r *command.Reply, most int64, each func(add func() (more bool), r *command.Reply)) {
 	replies, n := r.Nested(nil), int64(0)
 	each(func() bool {
@@ -108,7 +109,7 @@ func list(r *command.Reply, most int64, each func(add func() (more bool), r *com
 	r.Join(&replies)
 }
 
-// addAll adds entries and groups, and up to count of what each of them has.
+// addFullInfo appends the entries and groups for XINFO STREAM FULL. Lists of entries are truncated to count.
 func addAll(s *keyspace.Stream, count int64, r *command.Reply) {
 	r.BulkString("entries")
 	list(r, count, func(more func() bool, r *command.Reply) {

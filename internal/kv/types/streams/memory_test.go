@@ -12,7 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// A leader discards the reply and reads again if its lease has ended during the read.
+// A leader discards the reply and retries the read if its lease expired during the read.
 func TestAReadThatRunsAgainKeepsItsMemory(t *testing.T) {
 	const entries, entryBytes = 10, 1 << 20
 	ctx := catalogtest.NewContext()

@@ -79,8 +79,8 @@ func xPending(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Raw(found.Buf)
 }
 
-// sumUp tells how many entries a group has not acknowledged, the first and the last of them, and how many
-// each consumer has.
+// pendingSummary replies with the number of a group's pending entries, their lowest and highest IDs, and the count per
+// consumer.
 func sumUp(s *keyspace.Stream, g *keyspace.Group, r *command.Reply) {
 	n := s.Unacknowledged(g)
 	r.Array(4)

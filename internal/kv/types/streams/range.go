@@ -5,7 +5,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
-// addEntry adds an entry: its ID, and the names and values of its fields in turn.
+// addEntry appends an entry as its ID followed by an array of alternating field names and values.
 func addEntry(r *command.Reply, e *keyspace.StreamEntry) {
 	r.Array(2)
 	addID(r, e.ID)

@@ -7,7 +7,7 @@ import (
 
 // XREAD [COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]
 //
-// It does not wait, but replies null: how clients wait is told in package node.
+// The handler replies null instead of blocking. Package node implements the blocking.
 func xRead(c *command.Context, args [][]byte, r *command.Reply) {
 	x, ok := parse(args, r)
 	if !ok {
@@ -22,7 +22,7 @@ func xRead(c *command.Context, args [][]byte, r *command.Reply) {
 		switch id := x.ids[i]; {
 		case string(id) == "$":
 			after[i] = s.State().Last
-		case string(id) == "+" && s.Len() == 0: // what comes next is the last one then
+		case string(id) == "+" && s.Len() == 0: // empty stream: wait for the next entry
 			after[i] = s.State().Last
 		case string(id) == "+":
 			after[i], _ = s.Top().Previous()
@@ -38,7 +38,7 @@ func xRead(c *command.Context, args [][]byte, r *command.Reply) {
 	readAfter(c, x.keys, after, x.count, r)
 }
 
-// readAfter adds what streams have after an ID each. Keys that hold something else have nothing.
+// readAfter replies with the entries of each stream after the corresponding ID. Keys of other types are skipped.
 func readAfter(c *command.Context, keys [][]byte, after []keyspace.ID, count int, r *command.Reply) {
 	a := answer{Reply: r.Nested(c.Scratch())}
 	for i, key := range keys {

@@ -7,7 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
-// openGroup opens a stream and finds a group, or adds the error reply, which ends as the caller says.
+// openGroup opens a stream and looks up a group. If either is missing, it writes an error reply with ending appended.
 func openGroup(c *command.Context, key, name []byte, ending string, r *command.Reply) (s keyspace.Stream, g keyspace.Group, ok bool) {
 	if s, ok = c.Stream(key, r); !ok {
 		return s, g, false
@@ -24,8 +24,8 @@ func openGroup(c *command.Context, key, name []byte, ending string, r *command.R
 
 const inReadGroup = " in XREADGROUP with GROUP option"
 
-// see returns a consumer, which is made if it is not there, and notes that it asks for something. Who
-// changes it puts it back.
+// touchConsumer returns a consumer, creating it if needed, and updates its seen time. A caller that modifies the result
+// must store it with PutConsumer.
 func see(c *command.Context, s *keyspace.Stream, g *keyspace.Group, name []byte) keyspace.Consumer {
 	consumer, isThere := s.Consumer(g, name)
 	if !isThere {
@@ -38,7 +38,7 @@ func see(c *command.Context, s *keyspace.Stream, g *keyspace.Group, name []byte)
 
 // XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...]
 //
-// It does not wait, but replies null.
+// The handler replies null instead of blocking.
 func xReadGroup(c *command.Context, args [][]byte, r *command.Reply) {
 	x, ok := parse(args, r)
 	if !ok {
@@ -61,7 +61,7 @@ func xReadGroup(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	a := answer{Reply: command.Reply{Proto: r.Proto, Buf: c.Scratch()}}
 	for i, key := range x.keys {
-		s, g, _ := openGroup(c, key, x.group, "", r) // again: a key may come twice
+		s, g, _ := openGroup(c, key, x.group, "", r) // reopen, because a key may be repeated
 		consumer := see(c, &s, &g, x.consumer)
 		if isNew(x.ids[i]) {
 			x.deliver(c, &s, &g, &consumer, key, &a)
@@ -75,7 +75,7 @@ func xReadGroup(c *command.Context, args [][]byte, r *command.Reply) {
 	c.Keep(a.Buf)
 }
 
-// deliver gives a consumer entries that its group has not got yet.
+// deliver sends a consumer entries that have not yet been delivered to its group.
 func (x *reading) deliver(c *command.Context, s *keyspace.Stream, g *keyspace.Group, consumer *keyspace.Consumer, key []byte, a *answer) {
 	n := s.Len() - s.Before(g.Last, true)
 	if x.count > 0 {
@@ -106,7 +106,7 @@ func (x *reading) deliver(c *command.Context, s *keyspace.Stream, g *keyspace.Gr
 	s.PutGroup(x.group, g)
 }
 
-// repeat tells a consumer what it has got and not acknowledged, after an ID.
+// redeliver sends a consumer its pending entries after an ID.
 func (x *reading) repeat(c *command.Context, s *keyspace.Stream, g *keyspace.Group, consumer *keyspace.Consumer, key []byte, after keyspace.ID, a *answer) {
 	var again []keyspace.Pending
 	entries, n := command.Reply{Proto: a.Proto}, 0
@@ -133,7 +133,7 @@ func (x *reading) repeat(c *command.Context, s *keyspace.Stream, g *keyspace.Gro
 	}
 }
 
-// addLag adds how many entries a group has not got yet, or null if nobody can tell.
+// addLag appends the number of entries not yet delivered to a group, or null if it is unknown.
 func addLag(r *command.Reply, s *keyspace.Stream, g *keyspace.Group) {
 	r.BulkString("lag")
 	if n, known := s.NotGot(g); known {
@@ -143,7 +143,7 @@ func addLag(r *command.Reply, s *keyspace.Stream, g *keyspace.Group) {
 	}
 }
 
-// GroupOf returns the group for which a call of XREADGROUP waits.
+// GroupOf returns the consumer group of a blocked XREADGROUP or probe call.
 func GroupOf(args [][]byte) []byte {
 	if string(args[0]) == lookName {
 		return args[2]
@@ -152,8 +152,7 @@ func GroupOf(args [][]byte) []byte {
 	return x.group
 }
 
-// Supply returns about how many calls like one of XREADGROUP would get something now: entries, or an
-// error.
+// Available estimates how many identical XREADGROUP calls could complete now, with either entries or an error.
 func Supply(c *command.Context, args [][]byte) (n int) {
 	group, keys := GroupOf(args), args[1:2]
 	if string(args[0]) != lookName {

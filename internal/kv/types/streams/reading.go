@@ -8,19 +8,19 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
-// reading is what XREAD and XREADGROUP ask for.
+// readArgs holds the parsed arguments of XREAD or XREADGROUP.
 type reading struct {
-	group, consumer []byte // of XREADGROUP
+	group, consumer []byte // XREADGROUP only
 	noAck           bool
-	count           int // 0: all
-	// waits says that the client waits for so long if there is nothing; 0: for ever.
+	count           int // 0 means no limit
+	// blocks is set by the BLOCK option. A block duration of 0 means no timeout.
 	waits bool
 	block int64 // milliseconds
-	// Each of the keys has an ID.
+	// keys and ids are parallel slices.
 	keys, ids [][]byte
 }
 
-// parse reads arguments, or adds the error reply.
+// parseReadArgs parses XREAD or XREADGROUP arguments. On failure it writes an error reply.
 func parse(args [][]byte, r *command.Reply) (x reading, ok bool) {
 	name, inGroup := "xread", command.Is(args[0], "XREADGROUP")
 	if inGroup {
@@ -89,7 +89,7 @@ func blockArg(arg []byte, r *command.Reply) (ms int64, ok bool) {
 	return 0, false
 }
 
-// Pause returns for how long XREAD or XREADGROUP may have its client wait; 0: it does not.
+// BlockTimeout returns how long an XREAD or XREADGROUP call may block, or 0 if it does not block.
 func Pause(args [][]byte) time.Duration {
 	x, ok := parse(args, new(command.Reply))
 	if !ok || !x.waits {
@@ -97,7 +97,7 @@ func Pause(args [][]byte) time.Duration {
 	}
 	for _, id := range x.ids {
 		if x.group != nil && !isNew(id) {
-			return 0 // what a consumer has got is always there to be told
+			return 0 // reading a consumer's pending entries never blocks
 		}
 	}
 	if x.block == 0 || x.block > math.MaxInt64/int64(time.Millisecond) {
@@ -106,17 +106,17 @@ func Pause(args [][]byte) time.Duration {
 	return time.Duration(x.block) * time.Millisecond
 }
 
-// isNew tells whether an ID stands for the entries that no consumer of the group has got.
+// isUndeliveredID reports whether an ID argument selects the entries not yet delivered to the group.
 func isNew(arg []byte) bool {
 	id, ok := parseID(arg, 0, true)
 	return string(arg) == ">" || ok && id == keyspace.MaxID
 }
 
-// readBytes is about how long the reply to a read of streams is at most. What is left is there for the
-// next one.
+// maxReadBytes is the approximate size limit of a stream read's reply. The remaining entries are left for the next
+// read.
 const readBytes = 32 << 20
 
-// answer is the reply to a read: what some of the keys have.
+// readReply builds the reply to a read, with one element per stream that has entries.
 type answer struct {
 	command.Reply
 	found int
@@ -124,7 +124,7 @@ type answer struct {
 
 func (a *answer) isFull() bool { return a.Len() > readBytes }
 
-// begin adds the name of a key. An array with entries follows.
+// begin appends a stream's key. The caller must follow it with an array of entries.
 func (a *answer) begin(key []byte) {
 	a.found++
 	if a.Proto < 3 {
@@ -145,7 +145,8 @@ func (a *answer) end(r *command.Reply) {
 	r.Join(&a.Reply)
 }
 
-// addAfter adds n entries after an ID, which are there, or fewer if these are long. It calls each for them.
+// addAfter appends the n entries after id, which must exist, stopping early at maxReadBytes. If each is not nil, it is
+// called for every entry appended.
 func (a *answer) addAfter(s *keyspace.Stream, id keyspace.ID, n int, each func(*keyspace.StreamEntry)) {
 	from, _ := id.Next()
 	entries, added := a.Nested(nil), 0

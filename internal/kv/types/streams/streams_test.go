@@ -49,7 +49,7 @@ func TestEntriesAreInTheOrderOfTheirIDs(t *testing.T) {
 	)
 }
 
-// TestRoughTrimmingTakesOutWholeNodes, as Redis does with the same setting.
+// The expected lengths are those of Redis with the same stream-node-max-entries.
 func TestRoughTrimmingTakesOutWholeNodes(t *testing.T) {
 	c := catalogtest.NewContext()
 	for _, try := range []struct {
@@ -59,7 +59,7 @@ func TestRoughTrimmingTakesOutWholeNodes(t *testing.T) {
 	}{
 		{"", 1000, "XTRIM s MAXLEN ~ 555", ":600"},
 		{"10", 101, "XTRIM s MAXLEN ~ 55 LIMIT 30", ":71"},
-		{"1", 102, "XTRIM s MAXLEN ~ 1", ":2"}, // no more than a hundred nodes at once
+		{"1", 102, "XTRIM s MAXLEN ~ 1", ":2"}, // at most 100 nodes per call by default
 		{"1", 102, "XTRIM s MAXLEN ~ 1 LIMIT 0", ":1"},
 		{"2", 3, "XTRIM s MAXLEN ~ 0 LIMIT 1", ":3"},
 		{"2", 3, "XTRIM s MAXLEN ~ 0 LIMIT 2", ":1"},

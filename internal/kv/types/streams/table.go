@@ -1,5 +1,5 @@
-// Package streams has the commands about streams and their groups of consumers. How clients wait for
-// entries is told in the packages node and replica.
+// Package streams implements the stream and consumer group commands. Blocking is implemented in packages node and
+// replica.
 package streams
 
 import (
@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// format is that of the batches which have streams.
+// format is the first batch format that supports streams.
 const format = formats.Streams
 
 var (
@@ -22,7 +22,8 @@ var (
 		"An entry is limited to %d MiB.", maxEntryBytes>>20)
 )
 
-// keysAfterStreams are behind the word STREAMS, and followed by as many IDs.
+// keysAfterStreams returns the key spec for the keys after the STREAMS keyword, which are followed by an equal number
+// of IDs.
 func keysAfterStreams() []command.KeySpec {
 	return []command.KeySpec{{
 		Flags: command.KeyRO | command.KeyAccess, Begin: 1, Last: -1, Step: 1, After: "STREAMS", Half: true, Told: true,
@@ -30,7 +31,7 @@ func keysAfterStreams() []command.KeySpec {
 	}}
 }
 
-// Commands are those about streams.
+// Commands lists the stream commands.
 var Commands = []*command.Spec{
 	{
 		Name: "xadd", Syntax: "key [NOMKSTREAM] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]",

@@ -7,26 +7,26 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
-// trimming is which entries XTRIM and XADD take out: the first, up to a length or an ID.
+// trimOptions selects the oldest entries that XTRIM and XADD remove, by maximum length or minimum ID.
 type trimming struct {
-	by       byte // 'l' a length, 'i' an ID, 0: none
+	by       byte // 'l' for MAXLEN, 'i' for MINID, 0 for none
 	length   int64
 	from     keyspace.ID
-	roughly  bool  // as Redis does with ~
-	limit    int64 // how many at most, 0: any number
+	roughly  bool  // the ~ option
+	limit    int64 // maximum entries to remove; 0 means no limit
 	hasLimit bool
 }
 
-// additions are the options that XADD has beside those of XTRIM, and the ID.
+// addOptions holds the ID and the non-trimming options of XADD.
 type additions struct {
 	onlyIfThere bool
 	id          keyspace.ID
-	given       bool // the ID's time was
-	numbered    bool // and its number
+	given       bool // the ID's timestamp is explicit
+	numbered    bool // the ID's sequence number is explicit
 }
 
-// parseOptions reads options, for XADD up to the ID and with it. It returns what follows. If they make no
-// sense it adds the error reply.
+// parseOptions parses the options of XTRIM or, if a is not nil, the options and ID of XADD. It returns the remaining
+// arguments. On failure it writes an error reply.
 func parseOptions(args [][]byte, a *additions, r *command.Reply) (t trimming, rest [][]byte, ok bool) {
 	fail := func(message string) (trimming, [][]byte, bool) {
 		r.Error(message)
@@ -97,7 +97,7 @@ func (t *trimming) parseBound(arg []byte, r *command.Reply) (ok bool) {
 	return ok
 }
 
-// parseID reads the ID of a new entry, whose number may be left open.
+// parseID parses the ID of a new entry, whose sequence number may be "*".
 func (a *additions) parseID(arg []byte, r *command.Reply) (ok bool) {
 	a.given, a.numbered = true, true
 	if n := len(arg); n > 1 && n <= longestID && string(arg[n-2:]) == "-*" {
@@ -111,7 +111,7 @@ func (a *additions) parseID(arg []byte, r *command.Reply) (ok bool) {
 	return true
 }
 
-// apply takes entries out and returns how many.
+// apply trims the stream and returns the number of entries removed.
 func (t *trimming) apply(s *keyspace.Stream) int {
 	n := 0
 	switch t.by {
@@ -127,9 +127,9 @@ func (t *trimming) apply(s *keyspace.Stream) int {
 	return n
 }
 
-// wholeNodes returns how many of the first n entries Redis takes out with ~, if none was deleted before.
+// wholeNodes returns how many of the first n entries Redis would remove with ~, assuming no earlier XDEL.
 func (t *trimming) wholeNodes(s *keyspace.Stream, n int) (whole int) {
-	const mostNodes = 100 // as long as nobody says another limit
+	const mostNodes = 100 // applies without LIMIT
 	nodeEntries, limit := s.NodeEntries(), int64(math.MaxInt64)
 	switch {
 	case t.limit > 0:

@@ -12,11 +12,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// What nodes ask each other for clients that wait for entries.
+// probeName is the internal command that nodes send on behalf of blocked XREADGROUP clients.
 
 const lookName = "ringkv.look.stream"
 
-// lookSpec waits as XREADGROUP does, and takes nothing: RINGKV.LOOK.STREAM key group.
+// probeSpec is RINGKV.LOOK.STREAM key group, which blocks like XREADGROUP but consumes nothing.
 var lookSpec = &command.Spec{
 	Name: lookName, Arity: 3, Format: format, Flags: command.Write | command.Internal, Scope: command.Key,
 	KeySpecs: command.OneKey(command.KeyRO),
@@ -30,24 +30,24 @@ var lookSpec = &command.Spec{
 	},
 }
 
-// LookArgs makes a call that waits until XREADGROUP with these arguments would get something from a key.
-// Who waits for keys in several partitions learns from it where to ask.
+// ProbeArgs returns a call that blocks until XREADGROUP with these arguments could complete on key. A client blocked on
+// keys in several partitions uses it to find the partition to read from.
 func LookArgs(args [][]byte, key []byte) (*command.Spec, [][]byte) {
 	return lookSpec, [][]byte{[]byte(lookName), key, GroupOf(args)}
 }
 
-// Read is a call of XREAD that waits for entries. Other than XREADGROUP it takes nothing from anybody, so
-// it is no write, and all who wait for an entry get it. The client's node asks one thing after the other:
+// BlockingRead is the state of a blocking XREAD. Unlike XREADGROUP, XREAD consumes nothing, so it is not a write and
+// every blocked client receives each entry. The client's node proceeds in three steps:
 //
-//	the last IDs           for $ and +, so that nothing is missed, whoever leads meanwhile
-//	what is there          as an XREAD without BLOCK
-//	what comes             of the leader, who holds the question until there is something
+//  1. Resolve $ and + to the streams' last IDs, so that no entry is missed across leader changes.
+//  2. Read existing entries with a nonblocking XREAD.
+//  3. Long-poll the leader for new entries.
 type Read struct {
 	reading
-	after [][]byte // of each key: what comes behind it is new
+	after [][]byte // per key, the ID after which entries are new
 }
 
-// NewRead copies the arguments of a call, which make sense.
+// NewBlockingRead returns a BlockingRead with a copy of args, which must be valid.
 func NewRead(args [][]byte) *Read {
 	copied := make([][]byte, len(args))
 	for i, a := range args {
@@ -60,7 +60,7 @@ func NewRead(args [][]byte) *Read {
 // Keys returns the keys of the call.
 func (x *Read) Keys() [][]byte { return x.keys }
 
-// Last makes the question what the last IDs are. There is none if all IDs are told.
+// LastIDsCommand returns the command that fetches the streams' last IDs, or nil if all IDs are explicit.
 func (x *Read) Last() (spec *command.Spec, args [][]byte) {
 	if !slices.ContainsFunc(x.ids, isLast) {
 		return nil, nil
@@ -70,7 +70,7 @@ func (x *Read) Last() (spec *command.Spec, args [][]byte) {
 
 func isLast(id []byte) bool { return string(id) == "$" || string(id) == "+" }
 
-// Learn takes the reply to that, and tells whether it is one.
+// SetLastIDs records the reply to LastIDsCommand and reports whether it was valid.
 func (x *Read) Learn(reply []byte) bool {
 	ids, ok := command.Elements(reply)
 	if !ok || len(ids) != len(x.ids) {
@@ -81,21 +81,21 @@ func (x *Read) Learn(reply []byte) bool {
 			_, text, _ := command.ReplyHeader(ids[i], '$')
 			x.after[i] = bytes.TrimSpace(bytes.Clone(text))
 		}
-		if string(id) == "$" { // + remains: Now finds that entry
+		if string(id) == "$" { // keep + so that the nonblocking read returns the last entry
 			x.ids[i] = x.after[i]
 		}
 	}
 	return true
 }
 
-// Now returns the arguments of an XREAD that does not wait.
+// NonblockingArgs returns the arguments of the equivalent XREAD without BLOCK.
 func (x *Read) Now() [][]byte {
 	args := [][]byte{[]byte("XREAD"), []byte("COUNT"), strconv.AppendInt(nil, int64(x.count), 10), []byte("STREAMS")}
 	return append(append(args, x.keys...), x.ids...)
 }
 
-// Tail makes the question for what comes in some of the keys. The leader answers it after some time, even
-// if it has nothing to tell.
+// TailCommand returns the long poll for new entries in the keys with the given indexes. The leader replies after wait
+// even if there are none.
 func (x *Read) Tail(wait time.Duration, keys []int) (spec *command.Spec, args [][]byte) {
 	args = [][]byte{[]byte(tailSpec.Name), strconv.AppendInt(nil, wait.Milliseconds()+1, 10), strconv.AppendInt(nil, int64(x.count), 10)}
 	for _, i := range keys {
@@ -104,10 +104,10 @@ func (x *Read) Tail(wait time.Duration, keys []int) (spec *command.Spec, args []
 	return tailSpec, args
 }
 
-// IsNothing tells whether the reply to a Tail says that nothing came.
+// IsEmptyTail reports whether a reply to TailCommand contains no entries.
 func IsNothing(reply []byte) bool { return len(reply) > 0 && reply[0] == ':' }
 
-// RINGKV.STREAM.LAST key [key ...]: the last ID of each stream.
+// lastSpec is RINGKV.STREAM.LAST key [key ...], which returns the last ID of each stream.
 var lastSpec = &command.Spec{
 	Name: "ringkv.stream.last", Arity: -2, Format: format,
 	Flags: command.ReadOnly | command.Internal, Scope: command.Keys, Merge: command.MergeByKey,
@@ -126,11 +126,11 @@ var lastSpec = &command.Spec{
 	},
 }
 
-// longestHold is for how long a leader holds a question: clients leave without its knowledge.
+// maxLongPoll limits how long a leader holds a long poll, because it is not notified when the client disconnects.
 const longestHold = time.Minute
 
-// RINGKV.STREAM.TAIL milliseconds count key id [key id ...]: the entries after each ID, or the store's
-// revision if there are none.
+// tailSpec is RINGKV.STREAM.TAIL milliseconds count key id [key id ...], which returns the entries after each ID, or
+// the store's revision if there are none.
 var tailSpec = &command.Spec{
 	Name: "ringkv.stream.tail", Arity: -5, Format: format,
 	Flags: command.ReadOnly | command.Internal, Scope: command.Key,
@@ -154,7 +154,7 @@ var tailSpec = &command.Spec{
 			}
 			return keys, true
 		},
-		SkipTo: func(*command.Call, uint64) {}, // the IDs say where it goes on
+		SkipTo: func(*command.Call, uint64) {}, // the IDs determine where to resume
 	},
 }
 

@@ -25,7 +25,7 @@ const (
 	bitfieldIncrBy
 )
 
-// bitfieldOverflow says what a write does with a number that does not fit.
+// bitfieldOverflow specifies how a write handles a number that does not fit.
 type bitfieldOverflow uint8
 
 const (
@@ -96,8 +96,8 @@ func readBitfields(value []byte, ops []bitfieldOp, r *command.Reply) {
 	}
 }
 
-// parseBitfield reads the operations, or adds the error reply. end is the bit after
-// the last one that is written; 0: none is.
+// parseBitfield parses the operations of BITFIELD. end is the offset just past the last bit written, or 0 if there are
+// no writes. On failure it writes an error reply.
 func parseBitfield(args [][]byte, r *command.Reply) (ops []bitfieldOp, end int64, ok bool) {
 	overflow := overflowWrap
 	for len(args) > 0 {
@@ -147,7 +147,7 @@ func parseBitfield(args [][]byte, r *command.Reply) (ops []bitfieldOp, end int64
 	return ops, end, true
 }
 
-// parseEncoding reads i1 to i64 and u1 to u63, or adds the error reply.
+// parseEncoding parses an encoding from i1 to i64 or u1 to u63. On failure it writes an error reply.
 func (o *bitfieldOp) parseEncoding(arg []byte, r *command.Reply) bool {
 	arg = command.CString(arg)
 	kind := byteAt(arg, 0)
@@ -165,7 +165,7 @@ func (o *bitfieldOp) parseEncoding(arg []byte, r *command.Reply) bool {
 	return false
 }
 
-// loadBits reads a number; beyond the value's end there are zeros.
+// loadBits reads the field that o addresses. Bits past the end of value are zero.
 func loadBits(value []byte, o bitfieldOp) int64 {
 	n := uint64(0)
 	for i := o.offset; i < o.offset+o.width; i++ {
@@ -178,7 +178,7 @@ func loadBits(value []byte, o bitfieldOp) int64 {
 	return int64(n)
 }
 
-// storeBits writes the lower bits of a number into a value that has room for it.
+// storeBits writes the low bits of n to the field that o addresses. value must be long enough.
 func storeBits(value []byte, o bitfieldOp, n int64) {
 	for i := o.offset + o.width - 1; i >= o.offset; i-- {
 		mask := byte(0x80 >> (i & 7))
@@ -190,8 +190,8 @@ func storeBits(value []byte, o bitfieldOp, n int64) {
 	}
 }
 
-// apply returns the number to be stored and the reply. fits is false when nothing
-// is to be stored because the number does not fit.
+// apply returns the number to store and the reply. fits is false if the number overflows under OVERFLOW FAIL, in which
+// case nothing is stored.
 func (o *bitfieldOp) apply(before int64) (after, reply int64, fits bool) {
 	var direction int
 	if o.kind == bitfieldSet {
@@ -232,10 +232,9 @@ func (o *bitfieldOp) smallest() int64 {
 	return 0
 }
 
-// exceeds tells whether n+by is too large (1) or too small (-1) for the encoding.
-// Two oddities are those of Redis: an unsigned number is taken modulo 2^64, so a
-// negative one is too large; and the room above n is computed modulo 2^64, so a
-// signed number far below the smallest is too large as well.
+// exceeds returns 1 if n+by is too large for the encoding, -1 if it is too small, and 0 otherwise. It reproduces two
+// quirks of Redis. An unsigned number is taken modulo 2^64, so a negative one is too large. The headroom above n is
+// also computed modulo 2^64, so a signed number far below the minimum is too large as well.
 func (o *bitfieldOp) exceeds(n, by int64) int {
 	largest, smallest := o.largest(), o.smallest()
 	above, below := largest-n, smallest-n
@@ -257,7 +256,7 @@ func (o *bitfieldOp) exceeds(n, by int64) int {
 	return 0
 }
 
-// wrap keeps as many bits of a number as there is room for.
+// wrap truncates n to the field's width.
 func (o *bitfieldOp) wrap(n int64) int64 {
 	unused := 64 - o.width
 	if o.signed {

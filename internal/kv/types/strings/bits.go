@@ -9,9 +9,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// bitOffset reads the number of a bit, counted from the first one's most
-// significant, or adds the error reply. With a width, #n stands for n times that
-// many bits.
+// bitOffset parses a bit offset, counted from the most significant bit of the first byte. If width is positive, "#n"
+// means n*width. On failure it writes an error reply.
 func bitOffset(arg []byte, width int64, r *command.Reply) (int64, bool) {
 	unit := int64(1)
 	if width > 0 && len(arg) > 0 && arg[0] == '#' {
@@ -75,7 +74,7 @@ func getBit(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Int(bit)
 }
 
-// byteAt returns a byte of a value, which has zeros after its end.
+// byteAt returns value[i], or 0 if i is past the end.
 func byteAt(value []byte, i int) byte {
 	if i < len(value) {
 		return value[i]
@@ -83,11 +82,11 @@ func byteAt(value []byte, i int) byte {
 	return 0
 }
 
-// bitRange is a part of a value: bits from first up to and including last.
+// bitRange is an inclusive range of bit offsets.
 type bitRange struct{ first, last int64 }
 
-// clip turns the indexes of a command, of which negative ones count from the end,
-// into the bits of a value of so many bytes. It is empty if last is below first.
+// clip converts a command's indexes to bit offsets within a value of the given length. Negative indexes count from the
+// end. The result is empty if last < first.
 func (b bitRange) clip(bytes int, byBit bool) bitRange {
 	n := int64(bytes)
 	if byBit {
@@ -109,13 +108,13 @@ func (b bitRange) clip(bytes int, byBit bool) bitRange {
 	return b
 }
 
-// takesLong tells whether a read of these bits has to be executed elsewhere: a kilobyte takes as long as an element
-// of a collection.
+// takesLong reports whether reading the range is slow enough that the command must be deferred. One kilobyte counts as
+// one collection element.
 func (b bitRange) takesLong(c *command.Context) bool {
 	return c.TakesLong(int((b.last - b.first) >> 13))
 }
 
-// bitUnit reads BYTE or BIT, or adds the error reply.
+// bitUnit parses BYTE or BIT. On failure it writes an error reply.
 func bitUnit(arg []byte, r *command.Reply) (byBit, ok bool) {
 	byBit = command.Is(arg, "BIT")
 	if !byBit && !command.Is(arg, "BYTE") {
@@ -216,7 +215,7 @@ func bitPos(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	if !it.Exists() { // as if it were zeros without an end
+	if !it.Exists() { // a missing key is an infinite run of zeros
 		r.Int(-bit)
 		return
 	}
@@ -225,14 +224,14 @@ func bitPos(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	at := findBit(it.Value, bit == 1, span)
 	if at < 0 && bit == 0 && len(args) < 5 && span.last >= span.first {
-		at = int64(len(it.Value)) << 3 // the first of the zeros after the end
+		at = int64(len(it.Value)) << 3 // the first implicit zero past the end
 	}
 	r.Int(at)
 }
 
-// findBit returns the first bit of a range that is set or clear; -1: there is none.
+// findBit returns the offset of the first bit in span with the given state, or -1.
 func findBit(value []byte, set bool, span bitRange) int64 {
-	skip := uint64(math.MaxUint64) // bytes without such a bit
+	skip := uint64(math.MaxUint64) // a word that contains no matching bit
 	if set {
 		skip = 0
 	}
@@ -298,7 +297,7 @@ func bitOp(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Int(int64(longest))
 }
 
-// combineBits combines a value with another, which has zeros after its end.
+// combineBits combines other into value in place. other is treated as zero-padded.
 func combineBits(value, other []byte, combine func(a, b uint64) uint64) {
 	i := 0
 	for ; i+8 <= min(len(value), len(other)); i += 8 {

@@ -11,7 +11,7 @@ func get(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 }
 
-// value adds a string, or null if there is none.
+// replyValue appends b, or null if found is false.
 func value(b []byte, found bool, r *command.Reply) {
 	if found {
 		r.Bulk(b)

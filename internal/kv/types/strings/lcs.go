@@ -5,8 +5,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// maxLCSCells bounds the product of the lengths of LCS's strings. Redis needs four
-// bytes for each and refuses more than proto-max-bulk-len, 512 MiB by default.
+// maxLCSCells limits the size of the LCS table, the product of the two string lengths. Redis uses four bytes per cell
+// and rejects tables larger than proto-max-bulk-len, 512 MiB by default.
 const maxLCSCells = 512 << 20 / 4
 
 // lcsOptions are the options of LCS.
@@ -76,20 +76,19 @@ func lcs(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 }
 
-// lcsTable is the longest common subsequence of two strings, by the textbook's
-// dynamic programming. Where the strings differ, a bit per pair of positions says
-// which way the longer subsequence lies; that is all that the way back needs.
+// lcsTable computes the longest common subsequence of two strings by dynamic programming. It stores only one bit per
+// pair of positions, the direction of the longer subsequence, which is all that backtracking needs.
 type lcsTable struct {
 	a, b   []byte
 	length int
-	// up has the bit i*len(b)+j set if dropping a[i] leaves more in common than
-	// dropping b[j].
+	// up has bit i*len(b)+j set if dropping a[i] leaves a longer common subsequence than dropping b[j].
 	up []uint64
 }
 
 func newLCSTable(a, b []byte) *lcsTable {
 	t := &lcsTable{a: a, b: b, up: make([]uint64, len(a)*len(b)/64+1)}
-	// above[j] is the length for a[:i] and b[:j], before and after its turn.
+	// above is one row of the table, updated in place: above[j] is the LCS length of b[:j] and the prefix of a
+	// processed so far.
 	above := make([]uint32, len(b)+1)
 	for i := range a {
 		diagonal := uint32(0)
@@ -111,8 +110,8 @@ func newLCSTable(a, b []byte) *lcsTable {
 	return t
 }
 
-// walk goes back from the ends of both strings and calls match for each pair of
-// positions in the subsequence. Redis's choice is kept where there are several.
+// walk backtracks from the ends of both strings and calls match for each pair of positions in the subsequence. It
+// breaks ties as Redis does.
 func (t *lcsTable) walk(match func(i, j int)) {
 	for i, j := len(t.a)-1, len(t.b)-1; i >= 0 && j >= 0; {
 		bit := i*len(t.b) + j
@@ -139,7 +138,7 @@ func (t *lcsTable) sequence() []byte {
 	return out
 }
 
-// lcsRange is a run of the subsequence that is one piece in both strings.
+// lcsRange is a run of the subsequence that is contiguous in both strings.
 type lcsRange struct{ a, b, length int }
 
 func (m lcsRange) reply(withMatchLen bool, r *command.Reply) {
@@ -158,7 +157,7 @@ func (m lcsRange) reply(withMatchLen bool, r *command.Reply) {
 	}
 }
 
-// ranges returns the runs of at least a length, the last one first.
+// ranges returns the runs of at least minLength bytes, last run first.
 func (t *lcsTable) ranges(minLength int64) []lcsRange {
 	var all, out []lcsRange
 	t.walk(func(i, j int) {

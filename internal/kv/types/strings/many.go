@@ -7,7 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// MGET key [key ...]: null for keys that hold another type.
+// MGET key [key ...]. Keys of other types yield null.
 func mGet(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Array(len(args) - 1)
 	for _, key := range args[1:] {
@@ -78,7 +78,7 @@ func mSetEx(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Int(1)
 }
 
-// msetexArgs takes the arguments of MSETEX apart, or adds the error reply.
+// msetexArgs splits the arguments of MSETEX into key-value pairs and options. On failure it writes an error reply.
 func msetexArgs(args [][]byte, r *command.Reply) (pairs, options [][]byte, ok bool) {
 	n, ok := command.ParseInt(args[1])
 	switch {
@@ -92,7 +92,8 @@ func msetexArgs(args [][]byte, r *command.Reply) (pairs, options [][]byte, ok bo
 	return nil, nil, false
 }
 
-// msetexIsConditional tells whether the keys of MSETEX depend on each other.
+// msetexIsConditional reports whether an MSETEX call has NX or XX, which makes each write depend on all keys. It also
+// returns true for invalid arguments.
 func msetexIsConditional(args [][]byte) bool {
 	_, options, ok := msetexArgs(args, new(command.Reply))
 	if !ok {

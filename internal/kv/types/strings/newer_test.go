@@ -80,8 +80,7 @@ func TestMSetExIsThatOfRedis(t *testing.T) {
 	)
 }
 
-// TestAValueMayGrowNoLongerThanAClientCanSend would take gigabytes of a
-// redis-server.
+// This is not a differential test, because redis-server would need gigabytes of memory for it.
 func TestAValueMayGrowNoLongerThanAClientCanSend(t *testing.T) {
 	catalogtest.Script(t,
 		"SETBIT k 536870911 1", ":0",

@@ -85,7 +85,7 @@ func setRange(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Int(int64(len(value)))
 }
 
-// fits checks the length of a value that is put together, or adds the error reply.
+// checkLength reports whether a value of before+more bytes is within the size limit. If not, it writes an error reply.
 func fits(before int64, more int, r *command.Reply) bool {
 	if before > command.MaxValueBytes-int64(more) {
 		r.Error(command.ErrTooLong)
@@ -94,15 +94,15 @@ func fits(before int64, more int, r *command.Reply) bool {
 	return true
 }
 
-// grown returns a copy of a value with zero bytes up to a length, valid until the
-// next use of the room.
+// zeroExtend returns a copy of value, padded with zeros to at least length bytes. The copy is valid until the context's
+// buffer is reused.
 func grown(c *command.Context, value []byte, length int64) []byte {
 	b := c.Room(max(len(value), int(length)))
 	clear(b[copy(b, value):])
 	return b
 }
 
-// The Length functions of the table: arguments that make no sense give 0.
+// setRangeLength returns the key and the length to which SETRANGE extends it, or 0 for invalid arguments.
 
 func setRangeLength(_ *store.Store, args [][]byte) (key []byte, length int64) {
 	offset, ok := command.ParseInt(args[2])

@@ -10,11 +10,11 @@ import (
 type setOptions struct {
 	nx, xx, ifEq, get, keepTTL, persist bool
 	equal                               []byte // the argument of IFEQ
-	expire                              []byte // the argument of unit
+	expire                              []byte // the argument of EX, PX, EXAT or PXAT
 	unit                                command.ExpireUnit
 }
 
-// setOptionsFor says whose options are to be read.
+// setCommandKind identifies the command whose options are parsed.
 type setOptionsFor uint8
 
 const (
@@ -23,8 +23,8 @@ const (
 	forMSetEx
 )
 
-// parseSetOptions reads the options of a command. An option may come twice, the
-// last one counts; those that exclude each other are an error.
+// parseSetOptions parses the options of SET, GETEX or MSETEX. If an option is repeated, the last one wins. Mutually
+// exclusive options are an error.
 func parseSetOptions(options [][]byte, whose setOptionsFor, r *command.Reply) (o setOptions, ok bool) {
 	for i := 0; i < len(options); i++ {
 		opt := options[i]

@@ -1,4 +1,4 @@
-// Package strings has the commands about strings, as bytes, numbers and bits.
+// Package strings implements the string, counter and bitmap commands.
 package strings
 
 import (
@@ -7,10 +7,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// Commands are those about strings.
+// Commands lists the string and bitmap commands.
 var Commands = slices.Concat(stringCommands, bitmapCommands)
 
-// longest is how the commands differ that put a value together.
+// maxLengthNote documents how commands that extend a value differ from Redis.
 const longest = "Values are limited to 64 MiB, like arguments; Redis allows 512 MiB."
 
 var stringCommands = []*command.Spec{
@@ -228,7 +228,7 @@ var stringCommands = []*command.Spec{
 	},
 }
 
-// setKeySpecs: what SET does with its key depends on the options GET and IFEQ, which both reveal the value.
+// setKeySpecs varies the key flags of SET: the GET and IFEQ options both reveal the value, so they need read access.
 var setKeySpecs = []command.KeySpec{{
 	Flags: command.KeyRW | command.KeyAccess | command.KeyUpdate | command.KeyVariableFlags, Begin: 1, Step: 1,
 	Notes: "RW and ACCESS due to the optional `GET` argument",
@@ -242,5 +242,5 @@ var setKeySpecs = []command.KeySpec{{
 	},
 }}
 
-// msetexKeySpecs: the keys of MSETEX come after their number.
+// msetexKeySpecs describes the keys of MSETEX, which follow numkeys.
 var msetexKeySpecs = []command.KeySpec{{Flags: command.KeyOW | command.KeyUpdate, Begin: 1, ByCount: true, Step: 2}}

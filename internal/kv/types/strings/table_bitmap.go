@@ -70,7 +70,7 @@ var bitmapCommands = []*command.Spec{
 	},
 }
 
-// bitfieldKeySpecs: BITFIELD only reads if all its operations are GET, and complete.
+// bitfieldKeySpecs treats BITFIELD as read-only if all its operations are well-formed GETs.
 var bitfieldKeySpecs = []command.KeySpec{{
 	Flags: command.KeyRW | command.KeyAccess | command.KeyUpdate | command.KeyVariableFlags, Begin: 1, Step: 1,
 	Notes: "This command allows both access and modification of the key",

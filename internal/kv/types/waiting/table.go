@@ -1,6 +1,6 @@
-// Package waiting has the commands that may wait for elements of lists and sorted sets. Each does
-// what another command does, with a time-out; how they wait is told in package replica. What they
-// do here is what they do when they do not wait, as in MULTI: if there is nothing, they reply null.
+// Package waiting implements the blocking list and sorted set commands. Each wraps a nonblocking command and adds a
+// timeout. Package replica implements the blocking itself. The handlers here never block: as in MULTI, they reply null
+// if there is nothing to pop.
 package waiting
 
 import (
@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// format is that of the batches which have lists and sorted sets.
+// format is the first batch format that supports lists and sorted sets.
 const format = formats.Collections
 
 const (
@@ -20,13 +20,13 @@ const (
 )
 
 var (
-	// keysBeforeTimeout are all arguments but the last.
+	// keysBeforeTimeout treats every argument but the last as a key.
 	keysBeforeTimeout = []command.KeySpec{{Flags: taken, Begin: 1, Last: -2, Step: 1}}
 	countedKeys       = []command.KeySpec{{Flags: taken, Begin: 2, Step: 1, ByCount: true}}
 	fromOneToOther    = []command.KeySpec{{Flags: taken, Begin: 1, Step: 1}, {Flags: command.KeyRW | command.KeyInsert, Begin: 2, Step: 1}}
 )
 
-// Commands are those that may wait.
+// Commands lists the blocking commands.
 var Commands = []*command.Spec{
 	{
 		Name: "blpop", Syntax: "key [key ...] timeout", Arity: -3, Format: format,

@@ -7,19 +7,19 @@ import (
 
 type run func(c *command.Context, args [][]byte, r *command.Reply)
 
-// call executes the command that does the same without a time-out.
+// call executes the named nonblocking command.
 func call(c *command.Context, r *command.Reply, name string, args ...[]byte) {
 	c.Table.Lookup([]byte(name)).Run(c, append([][]byte{[]byte(name)}, args...), r)
 }
 
-// hasty makes the arguments of a command that does the same as one with a time-out at the end, but waits for
-// nothing.
+// nonblockingArgs returns a function that rewrites a blocking call as the named nonblocking command, dropping the
+// trailing timeout.
 func hasty(name string) func(args [][]byte) [][]byte {
 	return func(args [][]byte) [][]byte { return append([][]byte{[]byte(name)}, args[1:len(args)-1]...) }
 }
 
-// first makes a command that pops one element from the first key that has some, and replies with
-// the key as well: BLPOP key [key ...] timeout.
+// popFirst returns the handler for a command like BLPOP key [key ...] timeout. It pops one element from the first
+// non-empty key and replies with the key and the element.
 func first(pop string) run {
 	return func(c *command.Context, args [][]byte, r *command.Reply) {
 		last := len(args) - 1
@@ -49,8 +49,8 @@ func first(pop string) run {
 	}
 }
 
-// many makes a command whose time-out comes first, and is looked at last: BLMPOP timeout numkeys
-// key [key ...] ...
+// popMany returns the handler for a command like BLMPOP timeout numkeys key [key ...]. The timeout comes first, but
+// errors in the other arguments take precedence over an invalid timeout.
 func many(pop string) run {
 	return func(c *command.Context, args [][]byte, r *command.Reply) {
 		problem := command.Reply{}
@@ -66,7 +66,7 @@ func many(pop string) run {
 	}
 }
 
-// move makes a command that moves an element: BLMOVE source destination ... timeout.
+// move returns the handler for a command like BLMOVE source destination ... timeout.
 func move(as string) run {
 	return func(c *command.Context, args [][]byte, r *command.Reply) {
 		last := len(args) - 1

@@ -8,7 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// timeout reads an argument in seconds, with fractions, or adds the error reply. 0 is for ever.
+// parseTimeout parses a timeout in fractional seconds, where 0 means no timeout. On failure it writes an error reply.
 func timeout(arg []byte, r *command.Reply) (time.Duration, bool) {
 	number, ok := command.ParseLongDouble(arg)
 	if !ok {
@@ -23,7 +23,7 @@ func timeout(arg []byte, r *command.Reply) (time.Duration, bool) {
 		}
 	}
 	ms := math.Ceil(seconds * 1000)
-	if ms == 0 && number.Sign() > 0 { // too little for its text: clients say so "as short as can be"
+	if ms == 0 && number.Sign() > 0 { // a tiny positive value means the shortest timeout, not none
 		ms = 1
 	}
 	switch {
@@ -33,13 +33,13 @@ func timeout(arg []byte, r *command.Reply) (time.Duration, bool) {
 	case ms >= math.MaxInt64:
 		r.Error("ERR timeout is out of range")
 		return 0, false
-	case ms == 0 || ms > math.MaxInt64/1e6: // or for some centuries
+	case ms == 0 || ms > math.MaxInt64/1e6: // centuries are treated as no timeout
 		return math.MaxInt64, true
 	}
 	return time.Duration(ms) * time.Millisecond, true
 }
 
-// lastTimeout and firstTimeout return how long a call may wait whose arguments make sense.
+// lastTimeout and firstTimeout return the timeout of a call with valid arguments.
 
 func lastTimeout(args [][]byte) time.Duration { return waitFor(args[len(args)-1]) }
 

@@ -144,7 +144,7 @@ func TestAFullVolumeTakesWhatFits(t *testing.T) {
 	require.ErrorIs(t, err, syscall.ENOSPC)
 	require.Equal(t, 2, n)
 	require.ErrorIs(t, f.Preallocate(11), syscall.ENOSPC)
-	put(t, f, "no room", 0) // overwriting needs none
+	put(t, f, "no room", 0) // overwriting needs no free space
 }
 
 func TestNothingSucceedsAfterTheStop(t *testing.T) {

@@ -5,19 +5,17 @@ import (
 	"math/rand/v2"
 )
 
-// directory holds the names of files, as they are and as they were when last
-// synced, and the changes in between.
+// directory holds the current entries of a directory, its entries at the last sync, and the changes in between.
 type directory struct {
 	now     map[string]*node
 	synced  map[string]*node
 	changes []change
 }
 
-// change is one atomic change of a directory: set and unset together are a
-// rename.
+// change is one atomic change to a directory. A rename has both set and unset.
 type change struct {
-	set   string // this name becomes node; "" for none
-	unset string // this name goes, if it is still node's or node is nil; "" for none
+	set   string // name to link to node, or ""
+	unset string // name to unlink if it still refers to node or node is nil, or ""
 	node  *node
 }
 
@@ -44,7 +42,7 @@ func (d *directory) sync() {
 	d.changes = nil
 }
 
-// crash returns the names that a crash leaves.
+// crash returns the entries that survive a crash.
 func (d *directory) crash(keep float64, rng *rand.Rand) map[string]*node {
 	names := maps.Clone(d.synced)
 	for _, c := range d.changes {

@@ -10,15 +10,13 @@ import (
 	"strings"
 )
 
-// ErrStopped is what every operation returns after the point set by StopAfter:
-// to the code under test the machine is gone.
+// ErrStopped is returned by every operation after the point set by StopAfter. It simulates the loss of the machine.
 var ErrStopped = errors.New("crashfs: the machine has stopped")
 
 // Op is a kind of operation.
 type Op uint8
 
-// The kinds of operation. The first six change something and are what StopAfter
-// counts.
+// The kinds of operation. Those up to OpPreallocate are mutations, which StopAfter counts.
 const (
 	OpCreate Op = iota
 	OpRemove
@@ -42,14 +40,14 @@ func (o Op) String() string {
 
 type rule struct {
 	op   Op
-	name string // part of the path; "" for any
-	skip int    // so many matching operations succeed first
-	only bool   // fails once, not from then on
+	name string // substring of the path; "" matches any
+	skip int    // number of matching operations that succeed first
+	only bool   // fail once rather than from then on
 	err  error
 }
 
-// Fail makes the n-th operation of a kind from now (the next is 1), on files
-// whose path contains name, return err. Others succeed.
+// Fail makes the nth following operation of the given kind, on files whose path contains name, return err. The next
+// such operation has n = 1. The others succeed.
 func (fs *FS) Fail(op Op, name string, n int, err error) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -64,8 +62,8 @@ func (fs *FS) FailAll(op Op, name string, err error) {
 	fs.rules = append(fs.rules, &rule{op: op, name: name, err: err})
 }
 
-// Heal forgets all that Fail and FailAll asked for. It returns how many of the failures
-// that Fail asked for had not happened yet.
+// Heal removes all faults injected by Fail and FailAll. It returns the number of faults from Fail that had not yet been
+// triggered.
 func (fs *FS) Heal() (ahead int) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -78,15 +76,14 @@ func (fs *FS) Heal() (ahead int) {
 	return ahead
 }
 
-// StopAfter lets n more operations that change something succeed; everything
-// after them returns ErrStopped.
+// StopAfter lets n more mutations succeed. Every operation after them returns ErrStopped.
 func (fs *FS) StopAfter(n int) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	fs.stopAt = fs.changes + n
 }
 
-// Changes returns how many operations so far changed something.
+// Changes returns the number of mutations so far.
 func (fs *FS) Changes() int {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -100,7 +97,7 @@ func (fs *FS) Count(op Op) int {
 	return fs.counts[op]
 }
 
-// Stopped tells whether the point set by StopAfter is reached.
+// Stopped reports whether the point set by StopAfter has been reached.
 func (fs *FS) Stopped() bool {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -109,7 +106,7 @@ func (fs *FS) Stopped() bool {
 
 func (fs *FS) stopped() bool { return fs.stopAt >= 0 && fs.changes >= fs.stopAt }
 
-// begin decides whether an operation happens.
+// begin returns the injected error for an operation, or counts the operation if there is none.
 func (fs *FS) begin(op Op, name string) error {
 	if fs.stopped() {
 		return ErrStopped
@@ -134,9 +131,8 @@ func (fs *FS) begin(op Op, name string) error {
 	return nil
 }
 
-// Crash returns the file system as a crash now would leave it. keep is the
-// chance of each unsynced sector and directory change to have reached the disk:
-// 0 loses all of them, 1 none.
+// Crash returns a copy of the file system as a crash at this moment would leave it. keep is the probability that each
+// unsynced sector or directory change has reached the disk: 0 loses all of them, and 1 loses none.
 func (fs *FS) Crash(keep float64, seed uint64) *FS {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -160,9 +156,8 @@ func (fs *FS) Crash(keep float64, seed uint64) *FS {
 	return after
 }
 
-// Kill returns the file system as it is when the process ended and the machine goes
-// on: everything that was written can be read, what was not synced can still be
-// lost, and nobody holds a lock.
+// Kill returns a copy of the file system as it would be after the process, but not the machine, died. Everything
+// written is readable, unsynced data can still be lost in a later crash, and all locks are released.
 func (fs *FS) Kill() *FS {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -191,20 +186,17 @@ func (fs *FS) Kill() *FS {
 	return after
 }
 
-// Flip inverts a bit of a file, behind the back of whoever wrote it and as if it
-// had been synced.
+// Flip simulates on-disk corruption by inverting one bit of a file and syncing the file.
 func (fs *FS) Flip(name string, off int64, bit uint) error {
 	return fs.rot(name, off, 1, func(p []byte) { p[0] ^= 1 << (bit & 7) })
 }
 
-// Zero clears n bytes of a file, behind the back of whoever wrote it and as if
-// it had been synced.
+// Zero simulates on-disk corruption by clearing n bytes of a file and syncing the file.
 func (fs *FS) Zero(name string, off, n int64) error {
 	return fs.rot(name, off, n, func(p []byte) { clear(p) })
 }
 
-// Truncate cuts a file short, behind the back of whoever wrote it and as if it had
-// been synced.
+// Truncate simulates on-disk corruption by truncating a file and syncing it.
 func (fs *FS) Truncate(name string, size int64) error {
 	p, err := fs.ReadFile(name)
 	if err != nil {
@@ -251,7 +243,7 @@ func (fs *FS) ReadFile(name string) ([]byte, error) {
 	return p, err
 }
 
-// WriteFile makes a file with this content, synced.
+// WriteFile durably creates a file with the given content.
 func (fs *FS) WriteFile(name string, p []byte) error {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()

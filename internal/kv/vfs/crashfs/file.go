@@ -17,11 +17,10 @@ const (
 	sectorSize = 512
 )
 
-// A page is never changed once it is shared with the synced state or with a
-// crash's copy; nil stands for zeros.
+// A page is immutable once it is shared with the synced state or with a copy made by Crash. A nil page is all zeros.
 type page = *[pageSize]byte
 
-// node is a file's content, as it is and as it was when last synced.
+// inode holds a file's current content and its content at the last sync.
 type node struct {
 	size  int64
 	pages []page
@@ -29,12 +28,12 @@ type node struct {
 	syncedSize  int64
 	syncedPages []page
 
-	// dirty pages differ from the synced ones and are written by the next sync;
-	// lost ones differ too, but a failed sync made the system forget it.
+	// dirty pages differ from the synced ones and are written by the next sync. lost pages differ too, but a failed
+	// sync has marked them clean.
 	dirty, lost map[int]bool
 }
 
-// file is a handle.
+// file is an open file handle.
 type file struct {
 	fs       *FS
 	node     *node
@@ -87,7 +86,7 @@ func (f *file) ReadAt(p []byte, off int64) (int, error) {
 	return f.node.read(p, off)
 }
 
-// WriteAt implements vfs.File. On a full volume it writes what fits.
+// WriteAt implements vfs.File. On a full volume it does a short write.
 func (f *file) WriteAt(p []byte, off int64) (int, error) {
 	f.fs.mu.Lock()
 	defer f.fs.mu.Unlock()
@@ -190,7 +189,7 @@ func (n *node) write(p []byte, off int64) {
 	}
 }
 
-// own returns page i for writing.
+// writablePage marks page i dirty and returns it, copying it if it may be shared.
 func (n *node) own(i int) page {
 	fresh := n.dirty[i]
 	if n.dirty == nil {
@@ -220,7 +219,7 @@ func (n *node) sync() {
 	n.dirty = nil
 }
 
-// forget is a sync that failed.
+// failSync simulates a failed sync, which marks the dirty pages clean without writing them.
 func (n *node) forget() {
 	if n.lost == nil {
 		n.lost = map[int]bool{}
@@ -231,7 +230,7 @@ func (n *node) forget() {
 	n.dirty = nil
 }
 
-// clone returns a file in the same state.
+// clone returns an independent copy of the inode.
 func (n *node) clone() *node {
 	c := &node{
 		size: n.size, pages: slices.Clone(n.pages), syncedSize: n.syncedSize, syncedPages: slices.Clone(n.syncedPages),
@@ -246,7 +245,7 @@ func (n *node) clone() *node {
 	return c
 }
 
-// crash returns the file that a crash leaves.
+// crash returns the content that survives a crash.
 func (n *node) crash(keep float64, rng *rand.Rand) *node {
 	c := &node{size: n.syncedSize, pages: append([]page(nil), n.syncedPages...)}
 	var unsynced []int

@@ -1,15 +1,12 @@
-// Package crashfs is a file system in memory that can lose what was not synced,
-// fail, run full and rot. It is for tests, and fast enough to be the disk of
-// tests that want none of that.
+// Package crashfs is an in-memory file system for tests. It can lose unsynced data, inject errors, run out of space and
+// corrupt files. It is also fast enough for tests that need none of that.
 //
-// A crash is a copy: Crash returns the file system that a machine would find
-// after losing power now. What was synced is in it. Of what was not, each
-// 512-byte sector and each change of a directory may be in it or not,
-// independently of all others; a rename happens wholly or not at all. The seed
-// decides, so a run repeats.
+// Crash returns a copy of the file system as a machine would find it after losing power. All synced data survives. Each
+// unsynced 512-byte sector and each unsynced directory change survives or not, independently of the others; a rename is
+// atomic. The outcome is determined by a seed, so runs are reproducible.
 //
-// A Sync that was made to fail behaves like Linux: the pages count as clean, can
-// still be read, and no later Sync writes them unless they are written again.
+// An injected Sync failure behaves as on Linux: the pages are marked clean and stay readable, and no later Sync writes
+// them unless they are modified again.
 package crashfs
 
 import (
@@ -24,22 +21,22 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 )
 
-// FS is the file system. Its methods may be called concurrently.
+// FS is an in-memory file system. Its methods are safe for concurrent use.
 type FS struct {
-	mu    sync.Mutex // guards everything below, and all nodes
+	mu    sync.Mutex // guards everything below, and all inodes
 	dirs  map[string]*directory
 	locks map[string]bool
 
 	rules   []*rule
 	counts  [opCount]int
-	changes int   // operations that changed something
-	stopAt  int   // no operation succeeds after so many changes; -1: go on
+	changes int   // number of mutations
+	stopAt  int   // value of changes at which all operations start to fail; -1 for never
 	total   int64 // size of the volume in bytes
 }
 
 var _ vfs.FS = (*FS)(nil)
 
-// New returns an empty file system with a root directory and a terabyte of room.
+// New returns an empty file system with a root directory and a capacity of one terabyte.
 func New() *FS {
 	return &FS{
 		dirs:   map[string]*directory{"/": newDirectory(), ".": newDirectory()},
@@ -141,8 +138,8 @@ func (fs *FS) Rename(oldname, newname string) error {
 	return nil
 }
 
-// MkdirAll implements vfs.FS. Directories survive a crash at once: what is
-// tested is the life of files.
+// MkdirAll implements vfs.FS. New directories are durable immediately, because only the durability of files is
+// simulated.
 func (fs *FS) MkdirAll(dir string) error {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -196,7 +193,7 @@ func (fs *FS) SyncDir(dir string) error {
 	return nil
 }
 
-// Lock implements vfs.FS. The lock ends with the handle or with the crash.
+// Lock implements vfs.FS. The lock is released by Close or by a crash.
 func (fs *FS) Lock(name string) (io.Closer, error) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -216,7 +213,7 @@ type lock struct {
 	name string
 }
 
-// Close releases the lock; again does nothing.
+// Close releases the lock. Further calls do nothing.
 func (l *lock) Close() error {
 	l.fs.mu.Lock()
 	defer l.fs.mu.Unlock()
@@ -227,22 +224,21 @@ func (l *lock) Close() error {
 	return nil
 }
 
-// Usage implements vfs.FS for the volume's size set by SetSize.
+// Usage implements vfs.FS, using the capacity set by SetSize.
 func (fs *FS) Usage(string) (vfs.Usage, error) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	return vfs.Usage{Total: uint64(fs.total), Free: uint64(max(0, fs.total-fs.used()))}, nil
 }
 
-// SetSize makes the volume so many bytes big. Files that were removed but are
-// still open do not count.
+// SetSize sets the volume's capacity in bytes. Files that were removed but are still open do not count toward it.
 func (fs *FS) SetSize(total int64) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	fs.total = total
 }
 
-// used returns the bytes that files occupy.
+// used returns the total size of all files.
 func (fs *FS) used() int64 {
 	var sum int64
 	for _, d := range fs.dirs {

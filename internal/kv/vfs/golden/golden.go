@@ -1,11 +1,10 @@
-// Package golden keeps files that a build of ringkv wrote, so that every later build
-// shows in its tests that it still reads them.
+// Package golden manages files written by earlier versions of ringkv, so that tests can show that every later version
+// still reads them.
 //
-// They are in testdata/golden of the package whose format they have, and are called
-// after their generation, a number: 1.snapshot, 2.snapshot. `make golden
-// GENERATION=n` makes the build at hand write the files of a new generation; it is
-// run whenever a format gets another version. What is there is never written again:
-// it stands for the volumes that people have.
+// The files are in testdata/golden of the package that defines their format, and are named by generation number:
+// 1.snapshot, 2.snapshot. Whenever a format gets a new version, `make golden GENERATION=n` writes the files of a new
+// generation with the current code. Existing files are never rewritten, because they represent the data on users'
+// volumes.
 package golden
 
 import (
@@ -27,9 +26,8 @@ var generation = flag.Uint("golden", 0, "write the golden files of this new gene
 
 const folder = "testdata/golden"
 
-// Read calls read for the file "<generation>.<kind>" of every generation, and fails
-// if there is none. When a new generation is to be written, write makes its file
-// first.
+// Read calls read for the file "<generation>.<kind>" of every generation, and fails the test if there is none. If the
+// -golden flag is set, it first calls write to create the new generation's file.
 func Read(t *testing.T, kind string, write func(t *testing.T) []byte, read func(t *testing.T, content []byte)) {
 	if *generation > 0 {
 		create(t, fmt.Sprintf("%d.%s", *generation, kind), write(t))
@@ -56,7 +54,7 @@ func create(t *testing.T, name string, content []byte) {
 	require.NoError(t, f.Close())
 }
 
-// Pack makes a golden file of a folder.
+// Pack archives a directory as a golden file.
 func Pack(t *testing.T, dir string) []byte {
 	var b bytes.Buffer
 	z, err := gzip.NewWriterLevel(&b, gzip.BestCompression)
@@ -68,7 +66,7 @@ func Pack(t *testing.T, dir string) []byte {
 	return b.Bytes()
 }
 
-// Unpack returns a folder with what Pack took. It may be changed.
+// Unpack extracts an archive from Pack into a temporary directory, which the caller may modify.
 func Unpack(t *testing.T, content []byte) (dir string) {
 	dir = t.TempDir()
 	z, err := gzip.NewReader(bytes.NewReader(content))

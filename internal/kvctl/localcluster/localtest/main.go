@@ -1,4 +1,4 @@
-// Package localtest gives the tests of a package a cluster of real kvnode processes.
+// Package localtest runs a package's tests against a cluster of real kvnode processes.
 package localtest
 
 import (
@@ -15,13 +15,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-// readyWithin is how long a cluster may take to start.
+// startTimeout is how long a cluster may take to become ready.
 const readyWithin = time.Minute
 
-// Main is a package's TestMain: it builds kvnode, starts a cluster that all tests share,
-// hands it to use when all of it serves, and ends the process with the result of the tests.
-// options may put files into dir, which is there as long as the cluster; the fields Dir, Port
-// and Binary are Main's. With -short there is no cluster, and use is not called.
+// Main implements a package's TestMain. It builds kvnode, starts a cluster shared by all tests, passes it to use once
+// it is ready, runs the tests and exits. options may create files in dir, which exists as long as the cluster; Main
+// overrides the fields Dir, Port and Binary. With -short, no cluster starts and use is not called.
 func Main(m *testing.M, options func(dir string) (localcluster.Options, error), use func(*localcluster.Cluster)) {
 	flag.Parse()
 	if testing.Short() {
@@ -38,7 +37,7 @@ func Main(m *testing.M, options func(dir string) (localcluster.Options, error), 
 	os.Exit(code)
 }
 
-// withCluster runs fn while there is a cluster that serves.
+// withCluster starts a cluster, calls fn once it is ready, and stops it.
 func withCluster(options func(dir string) (localcluster.Options, error), fn func(*localcluster.Cluster) int) (code int, err error) {
 	dir, err := os.MkdirTemp("", "ringkv-test-")
 	if err != nil {
@@ -80,6 +79,6 @@ func waitReady(c *localcluster.Cluster) error {
 		case time.Now().After(end):
 			return fmt.Errorf("the cluster is not ready after %s: %+v", readyWithin, s)
 		}
-		time.Sleep(20 * time.Millisecond) // between two looks
+		time.Sleep(20 * time.Millisecond) // poll interval
 	}
 }

@@ -20,10 +20,11 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-// backups are those of a KVCluster. The nodes tell of them; what changes them is asked of the
-// operator, by KVBackups: who may only look at the nodes may still be allowed to make one.
+// backupAdmin manages the backups of a KVCluster. It reads their status from the nodes, but requests changes from the
+// operator through KVBackup objects, so a user with read-only access to the nodes can still be allowed to create
+// backups.
 type backups struct {
-	cluster.BackupAdmin // the nodes
+	cluster.BackupAdmin // sends requests to the nodes
 	cluster             *Cluster
 	pause               time.Duration
 }
@@ -33,7 +34,7 @@ func (k *Cluster) Backups() cluster.BackupAdmin {
 	return &backups{BackupAdmin: target.NodeBackups(k), cluster: k, pause: 500 * time.Millisecond}
 }
 
-// backupPatience is how long the operator may take to do what a KVBackup asks for.
+// backupTimeout is how long to wait for the operator to act on a KVBackup.
 const backupPatience = time.Minute
 
 // StartBackup implements cluster.BackupAdmin.
@@ -61,7 +62,7 @@ func (b *backups) StartBackup(ctx context.Context, r cluster.StartBackup) (*clus
 			}
 		}
 		if err := b.refusal(ctx, wish); err != nil {
-			return nil, errors.Join(err, client.IgnoreNotFound(b.cluster.client.Delete(ctx, wish))) // or it would be made some day
+			return nil, errors.Join(err, client.IgnoreNotFound(b.cluster.client.Delete(ctx, wish))) // or it would run later
 		}
 		select {
 		case <-ctx.Done():
@@ -71,10 +72,10 @@ func (b *backups) StartBackup(ctx context.Context, r cluster.StartBackup) (*clus
 	}
 }
 
-// refusal returns why a backup cannot be made; nil if it may still be.
+// failure returns the reason why a backup cannot be created, or nil if it may still succeed.
 func (b *backups) refusal(ctx context.Context, wish *v1alpha1.KVBackup) error {
 	if err := b.cluster.client.Get(ctx, client.ObjectKeyFromObject(wish), wish); err != nil {
-		return nil // the next look may tell
+		return nil // retry on the next poll
 	}
 	ready := meta.FindStatusCondition(wish.Status.Conditions, v1alpha1.ConditionReady)
 	if ready == nil || ready.Status != metav1.ConditionFalse || slices.Contains([]string{"Running", "Waiting", "NotObserved"}, ready.Reason) {
@@ -152,11 +153,11 @@ func (b *backups) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (*clu
 	}
 }
 
-// annotationVerify on a KVBackup has the backup read back. The operator takes it away when that
-// has begun, or writes there why it will not.
+// annotationVerify on a KVBackup requests verification. The operator removes the annotation when verification starts,
+// or replaces its value with the reason for refusing.
 const annotationVerify = "ringkv.dev/verify"
 
-// object returns the KVBackup of a backup.
+// findKVBackup returns the KVBackup object for the named backup.
 func (b *backups) object(ctx context.Context, name string) (*v1alpha1.KVBackup, error) {
 	var all v1alpha1.KVBackupList
 	if err := b.cluster.client.List(ctx, &all, client.InNamespace(b.cluster.key.Namespace)); err != nil {

@@ -20,7 +20,8 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 )
 
-// operatorOf makes the operator's part of an interceptor: it does at once what KVBackups ask for.
+// fakeOperator returns interceptors that act on KVBackups immediately. If refuse is not empty, they reject creation and
+// verification with that reason.
 func operatorOf(p *pods, refuse string) interceptor.Funcs {
 	return interceptor.Funcs{
 		Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
@@ -56,8 +57,8 @@ func operatorOf(p *pods, refuse string) interceptor.Funcs {
 	}
 }
 
-// TestBackupsAreMadeByWhoMayMakeKVBackups: the certificate for looking at nodes is not enough to
-// ask them for one.
+// TestBackupOperationsUseKVBackups checks that changes go through KVBackup objects, because the viewer certificate does
+// not allow requesting them from the nodes.
 func TestBackupsAreMadeByWhoMayMakeKVBackups(t *testing.T) {
 	seen := targettest.Observe(3, 16, 3)
 	kvc, record := demo(seen)

@@ -1,5 +1,5 @@
-// Package kube makes a target of a KVCluster: wishes change its spec, the nodes are
-// reached through the API server as kubectl port-forward does.
+// Package kube implements target.Target for a KVCluster. Changes are made by editing its spec, and nodes are reached
+// through the API server, as with kubectl port-forward.
 package kube
 
 import (
@@ -26,15 +26,15 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-// Options choose a KVCluster.
+// Options select a KVCluster.
 type Options struct {
-	Kubeconfig string // a file; empty means as kubectl finds it
-	Context    string // empty means the current one
-	Namespace  string // empty means that of the context
-	Name       string // empty means the only one in the namespace
+	Kubeconfig string // path; empty means kubectl's default
+	Context    string // empty means the current context
+	Namespace  string // empty means the context's namespace
+	Name       string // empty means the only KVCluster in the namespace
 }
 
-// Cluster is a KVCluster.
+// Cluster is a client for one KVCluster.
 type Cluster struct {
 	client   client.Client
 	forward  Forwarder
@@ -44,14 +44,14 @@ type Cluster struct {
 
 	mu         sync.Mutex
 	forwards   map[portOf]*forward // guarded by mu
-	identified time.Time           // when the certificate for the nodes was read; guarded by mu
+	identified time.Time           // when the viewer certificate was last read; guarded by mu
 }
 
 var _ target.Target = (*Cluster)(nil)
 
-// Open finds the KVCluster.
+// Open connects to Kubernetes and returns the KVCluster that o selects.
 func Open(ctx context.Context, o Options) (*Cluster, error) {
-	klog.SetLogger(logr.Discard()) // what the forwarding of ports has to say about single connections
+	klog.SetLogger(logr.Discard()) // silence port forwarding's per-connection logs
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	rules.ExplicitPath = o.Kubeconfig
 	loader := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, &clientcmd.ConfigOverrides{CurrentContext: o.Context})
@@ -67,7 +67,7 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 			return nil, unreachable("Kubernetes is not configured: %w", err)
 		}
 	}
-	// A person waits: the limits that are meant for controllers only slow that down.
+	// The default rate limits are meant for controllers and would slow down an interactive command.
 	config.QPS, config.Burst = 100, 200
 	c, err := client.New(config, client.Options{Scheme: scheme()})
 	if err != nil {
@@ -76,21 +76,20 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 	return New(ctx, c, PodForwarder(config), o.Namespace, o.Name)
 }
 
-// scheme knows the types that are used here.
+// scheme returns a scheme with the API types that this package uses.
 func scheme() *runtime.Scheme {
 	s := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{
 		corev1.AddToScheme, appsv1.AddToScheme, coordinationv1.AddToScheme, policyv1.AddToScheme, storagev1.AddToScheme, v1alpha1.AddToScheme,
 	} {
 		if err := add(s); err != nil {
-			panic(err) // two types of one name: a defect
+			panic(err) // conflicting type names are a programming error
 		}
 	}
 	return s
 }
 
-// New returns the KVCluster of that name or, without a name, the only one in the
-// namespace.
+// New returns the named KVCluster or, if name is empty, the only one in the namespace.
 func New(ctx context.Context, c client.Client, f Forwarder, namespace, name string) (*Cluster, error) {
 	k := newCluster(c, f, types.NamespacedName{Namespace: namespace, Name: name})
 	if name != "" {
@@ -122,7 +121,7 @@ func unreachable(format string, args ...any) error {
 	return &unreachableError{fmt.Errorf(format, args...)}
 }
 
-// unreachableError is target.ErrUnreachable with a text of its own.
+// unreachableError matches target.ErrUnreachable but has the message of its cause.
 type unreachableError struct{ cause error }
 
 func (u *unreachableError) Error() string   { return u.cause.Error() }
@@ -155,7 +154,7 @@ func (k *Cluster) Close() error {
 	return nil
 }
 
-// NextName implements target.Target: the pod after the last wanted one.
+// NextName implements target.Target. It returns the name that follows the last desired pod.
 func (k *Cluster) NextName(o *target.Observation) string {
 	n := 0
 	for i := range o.Nodes {
@@ -166,7 +165,7 @@ func (k *Cluster) NextName(o *target.Observation) string {
 	return objects.PodName(k.key.Name, n)
 }
 
-// LastToGo implements target.Target: the last wanted pod.
+// NextToRemove implements target.Target. It returns the last desired pod.
 func (k *Cluster) LastToGo(o *target.Observation) string {
 	for i := len(o.Nodes) - 1; i >= 0; i-- {
 		if !o.Nodes[i].Leaving {

@@ -25,16 +25,15 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 )
 
-// pods are the nodes of a test cluster, each behind a server of its own, as pods
-// are behind forwarded ports.
+// fakePods runs one HTTP server per node, standing in for forwarded pod ports.
 type pods struct {
-	backups *targettest.Backups // as all of them tell
+	backups *targettest.Backups // shared by all nodes
 	servers map[string]*httptest.Server
 	ended   map[string]chan struct{}
-	opened  atomic.Int32 // forwards
+	opened  atomic.Int32 // number of forwards opened
 }
 
-// node answers with the status that it is given.
+// fakeNode responds with a fixed status.
 type node struct {
 	cluster.Admin
 	status *cluster.NodeStatus
@@ -77,7 +76,7 @@ func pod(i int) *corev1.Pod {
 	}
 }
 
-// demo is a KVCluster with all well.
+// demo returns a healthy KVCluster and the ConfigMap with its record.
 func demo(seen *target.Observation) (*v1alpha1.KVCluster, *corev1.ConfigMap) {
 	kvc := &v1alpha1.KVCluster{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "demo", Generation: 4},
@@ -93,12 +92,12 @@ func demo(seen *target.Observation) (*v1alpha1.KVCluster, *corev1.ConfigMap) {
 	}
 	data, err := objects.RecordData(seen.Record)
 	if err != nil {
-		panic(err) // plain data
+		panic(err) // encoding plain data cannot fail
 	}
 	return kvc, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "demo-map"}, Data: data}
 }
 
-// open makes a cluster of the objects; the pods are those that seen has.
+// open returns a Cluster backed by a fake client that contains objs and a pod for each observed node.
 func open(t *testing.T, seen *target.Observation, name string, objs ...client.Object) (*Cluster, client.Client, *pods) {
 	t.Helper()
 	p := startPods(t, seen)

@@ -18,11 +18,11 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-// Forwarder opens a way to a port of a pod. It returns where that begins on this
-// machine, a channel that is closed when it ends, and a function that ends it.
+// Forwarder forwards a local port to a pod's port. It returns the local address, a channel that is closed when
+// forwarding ends, and a function that stops it.
 type Forwarder func(ctx context.Context, namespace, pod string, port int) (address string, ended <-chan struct{}, stop func(), err error)
 
-// PodForwarder goes through the API server, as kubectl port-forward does.
+// PodForwarder returns a Forwarder that tunnels through the API server, like kubectl port-forward.
 func PodForwarder(config *rest.Config) Forwarder {
 	return func(ctx context.Context, namespace, pod string, port int) (string, <-chan struct{}, func(), error) {
 		dialer, err := podDialer(config, namespace, pod)
@@ -30,7 +30,7 @@ func PodForwarder(config *rest.Config) Forwarder {
 			return "", nil, nil, err
 		}
 		stop, ready, ended := make(chan struct{}), make(chan struct{}), make(chan struct{})
-		// Port 0 takes any free one.
+		// Local port 0 picks a free port.
 		forwarder, err := portforward.NewOnAddressesForStreaming(dialer, []string{"127.0.0.1"}, []string{fmt.Sprintf("0:%d", port)}, stop, ready, io.Discard, io.Discard)
 		if err != nil {
 			return "", nil, nil, err
@@ -57,8 +57,8 @@ func PodForwarder(config *rest.Config) Forwarder {
 	}
 }
 
-// podDialer speaks SPDY over a WebSocket, and SPDY alone with API servers that do
-// not know the former.
+// podDialer returns a dialer that tunnels SPDY over a WebSocket, and falls back to plain SPDY for API servers that do
+// not support that.
 func podDialer(config *rest.Config, namespace, pod string) (httpstream.Dialer, error) {
 	clients, err := kubernetes.NewForConfig(config)
 	if err != nil {
@@ -79,20 +79,20 @@ func podDialer(config *rest.Config, namespace, pod string) (httpstream.Dialer, e
 	}), nil
 }
 
-// portOf is a port of a pod.
+// podPort identifies a port of a pod.
 type portOf struct {
 	pod  string
 	port int
 }
 
-// forward is an open way to a port.
+// forward is an open port forward.
 type forward struct {
 	address string
 	ended   <-chan struct{}
 	stop    func()
 }
 
-// portNumber is where the operator makes nodes listen.
+// portNumber returns the port number that the operator configures for port.
 func portNumber(port target.Port) (int, error) {
 	switch port {
 	case target.RESP:
@@ -109,8 +109,8 @@ func portNumber(port target.Port) (int, error) {
 	return 0, fmt.Errorf("the pods of a KVCluster have no %s port", port)
 }
 
-// Address implements target.Target. The way stays open until Close or until the pod
-// goes; then it is made anew.
+// Address implements target.Target. The port forward stays open until Close. If the pod goes away, the next call opens
+// a new one.
 func (k *Cluster) Address(ctx context.Context, node string, port target.Port) (string, error) {
 	number, err := portNumber(port)
 	if err != nil {
@@ -126,7 +126,7 @@ func (k *Cluster) Address(ctx context.Context, node string, port target.Port) (s
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if have := k.forwards[key]; have != nil { // somebody else was faster
+	if have := k.forwards[key]; have != nil { // lost a race with another caller
 		stop()
 		return have.address, nil
 	}
@@ -134,7 +134,7 @@ func (k *Cluster) Address(ctx context.Context, node string, port target.Port) (s
 	return address, nil
 }
 
-// alive returns the open way to a port, or nil, and forgets one that has ended.
+// activeForward returns the open forward for key, or nil. It discards a forward that has ended.
 func (k *Cluster) alive(key portOf) *forward {
 	k.mu.Lock()
 	defer k.mu.Unlock()

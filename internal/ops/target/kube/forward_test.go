@@ -20,8 +20,8 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// apiServer forwards ports as an API server and a kubelet do together, to a server
-// on this machine. It knows one pod, and no WebSockets.
+// apiServer starts a fake API server and kubelet that forward ports to backend. It knows a single pod and does not
+// support WebSockets.
 func apiServer(t *testing.T, backend string) (config *rest.Config, paths chan string) {
 	paths = make(chan string, 10)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -49,7 +49,7 @@ func apiServer(t *testing.T, backend string) (config *rest.Config, paths chan st
 	return &rest.Config{Host: server.URL}, paths
 }
 
-// forwardStream connects one data stream; the errors go unused.
+// forwardStream proxies a data stream to backend. It closes error streams unused.
 func forwardStream(stream httpstream.Stream, replied <-chan struct{}, backend string) {
 	<-replied
 	if stream.Headers().Get(corev1.StreamType) != corev1.StreamTypeData || stream.Headers().Get(corev1.PortHeader) != "6379" {
@@ -58,18 +58,18 @@ func forwardStream(stream httpstream.Stream, replied <-chan struct{}, backend st
 	}
 	conn, err := net.Dial("tcp", backend)
 	if err != nil {
-		_ = stream.Reset() // the client sees its connection break
+		_ = stream.Reset() // break the client's connection
 		return
 	}
 	go func() {
-		_, _ = io.Copy(conn, stream) // until either side ends
+		_, _ = io.Copy(conn, stream) // until either side closes
 		conn.Close()
 	}()
 	_, _ = io.Copy(stream, conn)
 	stream.Close()
 }
 
-// pong answers each line with +PONG.
+// startPongServer starts a server that replies +PONG to every request, and returns its address.
 func pong(t *testing.T) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -104,7 +104,7 @@ func TestAPortOfAPodIsReachedThroughTheAPIServer(t *testing.T) {
 	address, ended, stop, err := PodForwarder(config)(ctx, "shop", "demo-0", 6379)
 	require.NoError(t, err)
 	require.Equal(t, "/api/v1/namespaces/shop/pods/demo-0/portforward", <-paths)
-	for range 2 { // two connections over one way
+	for range 2 { // two connections over one forward
 		conn, err := respclient.Dial(ctx, address)
 		require.NoError(t, err)
 		for range 3 {

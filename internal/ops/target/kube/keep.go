@@ -20,11 +20,11 @@ import (
 
 var _ target.Keeper = (*Cluster)(nil)
 
-// annotationReplaceVolume on a pod asks the operator for an empty volume. The operator
-// waits for proof that all other copies are whole, and the annotation ends with the pod.
+// annotationReplaceVolume on a pod requests an empty volume. The operator first waits for proof that all other replicas
+// are in sync. The annotation disappears with the pod.
 const annotationReplaceVolume = "ringkv.dev/replace-volume"
 
-// ReplaceVolume implements target.Keeper.
+// ReplaceVolume implements target.Maintainer.
 func (k *Cluster) ReplaceVolume(ctx context.Context, node string) error {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: k.key.Namespace, Name: node}}
 	err := k.merge(ctx, pod, map[string]any{"metadata": map[string]any{"annotations": map[string]string{annotationReplaceVolume: "true"}}})
@@ -34,18 +34,18 @@ func (k *Cluster) ReplaceVolume(ctx context.Context, node string) error {
 	return err
 }
 
-// SetStopped implements target.Keeper: spec.stopped.
+// SetStopped implements target.Maintainer by setting spec.stopped.
 func (k *Cluster) SetStopped(ctx context.Context, stopped bool) error {
 	kvc := &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: k.key.Namespace, Name: k.key.Name}}
 	err := k.merge(ctx, kvc, map[string]any{"spec": map[string]any{"stopped": stopped}})
 	if err == nil && kvc.Spec.Stopped != stopped {
-		// The API server drops fields that its definition does not have.
+		// The API server silently drops fields that the CRD does not define.
 		err = fmt.Errorf("%w: the installed KVCluster CRD does not support spec.stopped: upgrade the CRD and the operator", target.ErrRefused)
 	}
 	return err
 }
 
-// merge makes a merge patch. What the API server refuses is ErrRefused.
+// mergePatch applies a JSON merge patch. It returns ErrRefused if the patch is invalid or forbidden.
 func (k *Cluster) merge(ctx context.Context, o client.Object, change map[string]any) error {
 	patch, err := json.Marshal(change)
 	if err != nil {
@@ -58,7 +58,7 @@ func (k *Cluster) merge(ctx context.Context, o client.Object, change map[string]
 	return err
 }
 
-// CloseMachine implements target.Keeper, as kubectl cordon does.
+// Cordon implements target.Maintainer. It is equivalent to kubectl cordon.
 func (k *Cluster) CloseMachine(ctx context.Context, machine string) error {
 	var all corev1.NodeList
 	if err := k.client.List(ctx, &all); err != nil {
@@ -81,8 +81,8 @@ func (k *Cluster) CloseMachine(ctx context.Context, machine string) error {
 	return k.merge(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: machine}}, map[string]any{"spec": map[string]any{"unschedulable": true}})
 }
 
-// takesPods tells whether pods can be started on the machine. Of its taints only that
-// of control planes counts: the KVCluster may tolerate others.
+// isSchedulable reports whether pods can be scheduled on m. Only the control-plane taint is considered, because the
+// KVCluster may tolerate others.
 func takesPods(m *corev1.Node) bool {
 	return !m.Spec.Unschedulable &&
 		!slices.ContainsFunc(m.Spec.Taints, func(t corev1.Taint) bool { return t.Key == "node-role.kubernetes.io/control-plane" }) &&
@@ -91,13 +91,13 @@ func takesPods(m *corev1.Node) bool {
 		})
 }
 
-// Evict implements target.Keeper.
+// Evict implements target.Maintainer.
 func (k *Cluster) Evict(ctx context.Context, node string) error {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: k.key.Namespace, Name: node}}
 	err := k.client.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{ObjectMeta: pod.ObjectMeta})
 	switch {
 	case apierrors.IsNotFound(err):
-		return nil // it has left
+		return nil // already gone
 	case apierrors.IsTooManyRequests(err):
 		return fmt.Errorf("%w: %w", target.ErrNotNow, err)
 	case apierrors.IsForbidden(err):
@@ -106,7 +106,7 @@ func (k *Cluster) Evict(ctx context.Context, node string) error {
 	return err
 }
 
-// Everywhere implements target.Keeper.
+// AllClusters implements target.Maintainer.
 func (k *Cluster) Everywhere(ctx context.Context) ([]target.Keeper, error) {
 	var all v1alpha1.KVClusterList
 	if err := k.client.List(ctx, &all); err != nil {

@@ -37,7 +37,7 @@ func manager(replicas int32, args ...string) *appsv1.Deployment {
 	}
 }
 
-// elsewhere moves an object of an operator to another namespace.
+// inSecondNamespace moves o to the namespace of a second operator.
 func elsewhere(o client.Object) client.Object {
 	o.SetNamespace("second")
 	return o
@@ -47,8 +47,8 @@ func TestNobodyWaitsForAnOperatorThatIsAwayWithoutBeingTold(t *testing.T) {
 	now := time.Now()
 	for name, test := range map[string]struct {
 		objects []client.Object
-		changed bool // the spec, long ago, and the operator has not looked
-		denied  bool // the user may read nothing of the operator
+		changed bool // the spec changed long ago and was not reconciled
+		denied  bool // the user may not read the operator's objects
 		stale   string
 		remedy  string
 	}{
@@ -95,7 +95,8 @@ func TestNobodyWaitsForAnOperatorThatIsAwayWithoutBeingTold(t *testing.T) {
 	}
 }
 
-// TestClocksMayDiffer: the manager's is far behind, and it renews its lease all the same.
+// TestOperatorHealthToleratesClockSkew checks that a manager that keeps renewing its lease counts as healthy even if
+// its clock is far behind.
 func TestClocksMayDiffer(t *testing.T) {
 	clock := time.Now()
 	behind := clock.Add(-time.Hour)
@@ -111,7 +112,7 @@ func TestClocksMayDiffer(t *testing.T) {
 	require.Empty(t, o.Stale)
 }
 
-// machine is a Kubernetes node.
+// machine returns a ready Kubernetes node.
 func machine(name string, cordoned bool) *corev1.Node {
 	return &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{corev1.LabelHostname: name}},
@@ -120,7 +121,7 @@ func machine(name string, cordoned bool) *corev1.Node {
 	}
 }
 
-// volume is a claim of a node, bound to a volume that only one machine has.
+// volume returns the claim of node i and, unless machine is empty, a bound volume that is local to that machine.
 func volume(i int, class, machine string) []client.Object {
 	claim := &corev1.PersistentVolumeClaim{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: objects.ClaimName("demo", i), Labels: objects.SelectorLabels("demo")},

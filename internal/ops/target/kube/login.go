@@ -23,15 +23,15 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// The keys of Secrets with a password.
+// Data keys in password Secrets.
 const (
 	userKey     = "username"
 	passwordKey = "password"
 	previousKey = "previousPassword"
-	uriKey      = "uri" // has the password, too
+	uriKey      = "uri" // also contains the password
 )
 
-// Login implements target.Target: the Secret with the password of the user default.
+// Login implements target.Target. It reads the default user's password from its Secret.
 func (k *Cluster) Login(ctx context.Context) (respclient.Login, error) {
 	name, err := k.secretOf(ctx, access.DefaultName)
 	if err != nil || name == "" {
@@ -47,7 +47,7 @@ func (k *Cluster) Login(ctx context.Context) (respclient.Login, error) {
 	return respclient.Login{User: string(secret.Data[userKey]), Password: strings.TrimRight(string(secret.Data[passwordKey]), "\r\n")}, nil
 }
 
-// PasswordCommand implements target.PasswordKeeper.
+// PasswordCommand implements target.PasswordLocator.
 func (k *Cluster) PasswordCommand(ctx context.Context) string {
 	name, err := k.secretOf(ctx, access.DefaultName)
 	if err != nil || name == "" {
@@ -62,7 +62,7 @@ func (k *Cluster) secret(ctx context.Context, name string) (*corev1.Secret, erro
 	return &secret, err
 }
 
-// secretOf returns the Secret with the password of a user; "" if Kubernetes does not know him.
+// secretName returns the name of the Secret with a user's password, or "" if Kubernetes does not manage the user.
 func (k *Cluster) secretOf(ctx context.Context, user string) (string, error) {
 	if user == access.DefaultName {
 		kvc, err := k.get(ctx)
@@ -97,7 +97,7 @@ func (k *Cluster) Rotate(ctx context.Context, user, password string) (string, er
 		if len(secret.Data[previousKey]) > 0 {
 			return "", fmt.Errorf("%w: Secret %s still contains a previous password: complete that rotation first, with --finish", target.ErrRefused, name)
 		}
-		// As bytes: JSON has them in base64, as Secrets do.
+		// JSON encodes byte slices in base64, as Secret data requires.
 		data = map[string]any{passwordKey: []byte(password), previousKey: secret.Data[passwordKey]}
 		if uri, err := url.Parse(string(secret.Data[uriKey])); err == nil && uri.User != nil {
 			uri.User = url.UserPassword(user, password)
@@ -110,10 +110,10 @@ func (k *Cluster) Rotate(ctx context.Context, user, password string) (string, er
 // NewClient implements target.Target.
 func (k *Cluster) NewClient(address string) *rpc.Client { return k.asker.NewClient(address) }
 
-// viewerAge is for how long a certificate counts before it is read again: it may be renewed.
+// viewerCertMaxAge is how long the viewer certificate is cached. It is reloaded to pick up renewals.
 const viewerAge = time.Minute
 
-// identify has nodes that ask for a certificate shown the one that is made for looking at them.
+// refreshIdentity loads the viewer certificate into the poller if the cluster uses peer TLS.
 func (k *Cluster) identify(ctx context.Context, kvc *v1alpha1.KVCluster) error {
 	mode := kvc.Status.PeerTLS.Mode
 	if mode == "" || mode == v1alpha1.PeerTLSDisabled {

@@ -81,8 +81,8 @@ func TestThePasswordIsWhereTheKVClusterSays(t *testing.T) {
 	require.Empty(t, where)
 }
 
-// TestNodesThatAskForACertificateAreShownTheViewers: through a forwarded port, whose address is
-// not that of the node.
+// TestObserveUsesViewerCertificate checks that mutual TLS works through a forwarded port, whose address differs from
+// the node's.
 func TestNodesThatAskForACertificateAreShownTheViewers(t *testing.T) {
 	name, now := pki.Name{Cluster: "demo", Namespace: "shop"}, time.Now()
 	authority, err := pki.NewAuthority("demo", now)

@@ -50,7 +50,7 @@ func (k *Cluster) look(ctx context.Context) (*target.Observation, error) {
 	k.ask(ctx, o)
 	for i := range o.Nodes {
 		if n := &o.Nodes[i]; n.Err != nil && n.NotReady == stopping {
-			n.Err = errors.New(stopping) // that says more than how the question failed
+			n.Err = errors.New(stopping) // more informative than the request error
 		}
 	}
 
@@ -58,12 +58,12 @@ func (k *Cluster) look(ctx context.Context) (*target.Observation, error) {
 	if o.RecordErr = k.client.Get(ctx, types.NamespacedName{Namespace: k.key.Namespace, Name: objects.RecordName(k.key.Name)}, &cm); o.RecordErr == nil {
 		o.Record, o.RecordErr = objects.ReadRecord(&cm)
 	} else if kvc.Status.ClusterID == "" {
-		o.RecordErr = nil // there is none yet
+		o.RecordErr = nil // a new cluster has no record yet
 	}
 	return o, nil
 }
 
-// ask asks those nodes whose pods run.
+// pollNodes fetches the status of the nodes whose pods are running.
 func (k *Cluster) ask(ctx context.Context, o *target.Observation) {
 	excuses := map[string]error{}
 	for i := range o.Nodes {
@@ -77,10 +77,10 @@ func (k *Cluster) ask(ctx context.Context, o *target.Observation) {
 	})
 }
 
-// reasonStopped is why a cluster is not available that should not be: no obstacle.
+// reasonStopped is the condition reason of a cluster that was stopped on purpose. It does not count as blocked.
 const reasonStopped = "Stopped"
 
-// describe is what the operator says.
+// observationFromStatus builds an observation from the KVCluster's spec and status.
 func describe(kvc *v1alpha1.KVCluster) *target.Observation {
 	s := &kvc.Status
 	is := func(condition string) bool { return meta.IsStatusConditionTrue(s.Conditions, condition) }
@@ -111,7 +111,7 @@ func describe(kvc *v1alpha1.KVCluster) *target.Observation {
 		o.Notes = append(o.Notes, c.Message)
 	}
 	if s.Rebalance.Blocked != "" {
-		o.Blocked = append(o.Blocked, s.Rebalance.Blocked) // with its reason in front
+		o.Blocked = append(o.Blocked, s.Rebalance.Blocked) // already prefixed with its reason
 	}
 	for _, c := range s.Conditions {
 		bad := c.Type == v1alpha1.ConditionDegraded && c.Status == metav1.ConditionTrue ||
@@ -123,7 +123,7 @@ func describe(kvc *v1alpha1.KVCluster) *target.Observation {
 	return o
 }
 
-// nodesOf are the pods that are wanted, that there are, and that are members still.
+// nodesOf returns a node for every pod that is desired, exists, or is still a cluster member.
 func nodesOf(kvc *v1alpha1.KVCluster, pods []corev1.Pod) []target.Node {
 	wanted := int(cmp.Or(kvc.Spec.Nodes, 3))
 	n := wanted
@@ -158,10 +158,11 @@ func nodesOf(kvc *v1alpha1.KVCluster, pods []corev1.Pod) []target.Node {
 	return nodes
 }
 
-// stopping is why a node cannot serve whose pod was deleted.
+// podStopping is the NotReady reason of a node whose pod is being deleted.
 const stopping = "its pod is stopping"
 
-// describePod fills in what Kubernetes knows. Err is why the node need not be asked.
+// describePod fills in n from its pod, which may be nil. It sets n.Err if the node is not running and need not be
+// polled.
 func describePod(n *target.Node, pod *corev1.Pod) {
 	if pod == nil {
 		n.Err = fmt.Errorf("pod %s does not exist", n.Name)

@@ -20,43 +20,42 @@ import (
 )
 
 const (
-	// leaseName is what the managers elect their leader by; see cmd/manager.
+	// leaseName is the managers' leader election lease; see cmd/manager.
 	leaseName = "ringkv-operator.ringkv.dev"
-	// usualNamespace is where the manuals install the operator: the only place to look
-	// for those who may not list the leases of all namespaces.
+	// defaultOperatorNamespace is where the manual installs the operator. It is the only namespace checked if the user
+	// may not list leases in all namespaces.
 	usualNamespace = "ringkv-system"
 
-	// leasePatience is how long a lease may stay as it is. The leader renews it every
-	// two seconds; when it dies another manager takes over after 15.
+	// leaseTimeout is how long a lease may go without renewal. The leader renews it every 2 seconds, and another
+	// manager takes over 15 seconds after the leader dies.
 	leasePatience = 20 * time.Second
-	// renewalWithin is how long a lease that looks old is watched before that is
-	// believed: the clocks of this machine and the manager's may differ.
+	// renewalWait is how long to watch an apparently expired lease for a renewal, in case the local clock and the
+	// manager's differ.
 	renewalWithin = 5 * time.Second
-	// lookEvery is how long what is known of the operator counts.
+	// refreshInterval is how long the operator's state is cached.
 	lookEvery = 5 * time.Second
 )
 
-// operator is what can be told from here about the operator that looks after a namespace.
-// Users may lack the rights to see its lease or its Deployment: then it is less, and never
-// an error.
+// operatorMonitor tracks the health of the operator responsible for a namespace. If the user may not read the
+// operator's lease or Deployment, the monitor knows less, but never fails.
 type operator struct {
 	client    client.Client
 	namespace string
 	clock     func() time.Time
-	pause     func() // between two looks at a lease that seems to be old
+	pause     func() // waits between polls of an apparently expired lease
 
-	mu         sync.Mutex // guards all below
+	mu         sync.Mutex // guards the fields below
 	looked     time.Time
-	lease      *coordinationv1.Lease // nil if none can be seen
-	renewed    time.Time             // when the lease was last seen to change, by the clock here
-	deployment *appsv1.Deployment    // nil if it cannot be seen
+	lease      *coordinationv1.Lease // nil if none is visible
+	renewed    time.Time             // last observed renewal, by the local clock
+	deployment *appsv1.Deployment    // nil if not visible
 }
 
 func newOperator(c client.Client, namespace string) *operator {
 	return &operator{client: c, namespace: namespace, clock: time.Now, pause: func() { time.Sleep(renewalWithin / 10) }}
 }
 
-// look brings what is known up to date.
+// refresh updates the cached state if it is older than refreshInterval.
 func (op *operator) look(ctx context.Context) {
 	if now := op.clock(); !op.looked.IsZero() && now.Sub(op.looked) < lookEvery {
 		return
@@ -74,8 +73,8 @@ func (op *operator) look(ctx context.Context) {
 	op.looked = op.clock()
 }
 
-// find chooses the operator of the namespace, if there are several: the one that was there
-// last and does not leave it out.
+// find selects the operator for the namespace. If there are several, it prefers the most recently active one that
+// watches the namespace.
 func (op *operator) find(ctx context.Context) {
 	leases := op.leases(ctx)
 	slices.SortFunc(leases, func(a, b coordinationv1.Lease) int { return renewedAt(&b).Compare(renewedAt(&a)) })
@@ -89,7 +88,7 @@ func (op *operator) find(ctx context.Context) {
 	}
 }
 
-// leases are those of all operators that may be seen.
+// leases returns the leases of all operators visible to the user.
 func (op *operator) leases(ctx context.Context) []coordinationv1.Lease {
 	var all coordinationv1.LeaseList
 	if err := op.client.List(ctx, &all, client.MatchingFields{"metadata.name": leaseName}); err == nil {
@@ -102,7 +101,7 @@ func (op *operator) leases(ctx context.Context) []coordinationv1.Lease {
 	return []coordinationv1.Lease{usual}
 }
 
-// deploymentIn is the operator's Deployment in its namespace, or nil.
+// deploymentIn returns the operator's Deployment in the given namespace, or nil.
 func (op *operator) deploymentIn(ctx context.Context, namespace string) *appsv1.Deployment {
 	var found appsv1.DeploymentList
 	err := op.client.List(ctx, &found, client.InNamespace(namespace), client.MatchingLabels{objects.LabelName: objects.AppName, objects.LabelComponent: "manager"})
@@ -112,7 +111,7 @@ func (op *operator) deploymentIn(ctx context.Context, namespace string) *appsv1.
 	return &found.Items[0]
 }
 
-// renew reads the lease and the Deployment again.
+// reload rereads the lease and the Deployment.
 func (op *operator) renew(ctx context.Context) {
 	lease := &coordinationv1.Lease{}
 	if err := op.client.Get(ctx, client.ObjectKeyFromObject(op.lease), lease); err != nil {
@@ -129,7 +128,7 @@ func renewedAt(l *coordinationv1.Lease) time.Time {
 	return ptr.Deref(l.Spec.RenewTime, metav1.MicroTime{}).Time
 }
 
-// silent is for how long no manager has worked; 0 if one does.
+// unresponsiveFor returns the time since the last lease renewal, or 0 if that is within leaseTimeout.
 func (op *operator) silent() time.Duration {
 	if since := op.clock().Sub(op.renewed); since > leasePatience {
 		return since
@@ -137,12 +136,12 @@ func (op *operator) silent() time.Duration {
 	return 0
 }
 
-// scaledDown tells whether nobody wants the operator to run.
+// scaledDown reports whether the operator's Deployment is scaled to zero.
 func (op *operator) scaledDown() bool {
 	return op.deployment != nil && ptr.Deref(op.deployment.Spec.Replicas, 1) == 0
 }
 
-// judge fills in whether somebody carries out what is wished of the KVCluster.
+// checkHealth sets o.Stale and o.Remedy if no operator is reconciling kvc.
 func (op *operator) judge(ctx context.Context, kvc *v1alpha1.KVCluster, o *target.Observation) {
 	op.mu.Lock()
 	defer op.mu.Unlock()
@@ -167,7 +166,7 @@ func (op *operator) judge(ctx context.Context, kvc *v1alpha1.KVCluster, o *targe
 	}
 }
 
-// where names the operator for people.
+// describe names the operator's Deployment for use in messages.
 func (op *operator) where() string {
 	if op.deployment == nil {
 		return "its deployment in namespace " + op.lease.Namespace
@@ -175,8 +174,7 @@ func (op *operator) where() string {
 	return fmt.Sprintf("deployment %s in namespace %s", op.deployment.Name, op.deployment.Namespace)
 }
 
-// leftOutBy tells whether an operator was given namespaces, and this one is not among
-// them.
+// isExcludedBy reports whether d restricts the operator to a list of namespaces that omits op.namespace.
 func (op *operator) leftOutBy(d *appsv1.Deployment) bool {
 	if d == nil {
 		return false
@@ -191,11 +189,11 @@ func (op *operator) leftOutBy(d *appsv1.Deployment) bool {
 	return false
 }
 
-// operatorPatience is how long the operator may take to notice a change of the spec.
+// reconcileTimeout is how long the operator may take to notice a spec change.
 const operatorPatience = 30 * time.Second
 
-// unseen is for how long the operator has not looked at a spec that is not that new; 0
-// if it has.
+// unreconciledFor returns how long a spec change has gone unobserved by the operator, or 0 if it has been observed or
+// is within reconcileTimeout.
 func (op *operator) unseen(kvc *v1alpha1.KVCluster) time.Duration {
 	if kvc.Status.ObservedGeneration == kvc.Generation {
 		return 0
@@ -212,7 +210,7 @@ func (op *operator) unseen(kvc *v1alpha1.KVCluster) time.Duration {
 	return 0
 }
 
-// words is a time as it is said: "90 seconds", "3 hours".
+// formatDuration formats d in a single coarse unit, such as "90 seconds" or "3 hours".
 func words(d time.Duration) string {
 	switch {
 	case d < 2*time.Minute:

@@ -47,7 +47,7 @@ func (k *Cluster) Manifest(ctx context.Context, r target.Restore) (any, error) {
 	place := v1alpha1.BackupPlace{URL: r.Place.URL, Endpoint: r.Place.Endpoint, Region: r.Place.Region, SecretName: r.Secret, VolumeClaimName: r.Claim}
 	kvc.Spec.Restore = &v1alpha1.RestoreSpec{BackupPlace: place, Cluster: r.Cluster, Backup: r.Backup}
 	if !ptr.Deref(r.MakeBackups, false) {
-		kvc.Spec.Backup = nil // a trial must not add backups to the original's location
+		kvc.Spec.Backup = nil // a test restore must not write to the original's location
 	} else if kvc.Spec.Backup == nil {
 		kvc.Spec.Backup = &v1alpha1.BackupSpec{BackupPlace: place, Encryption: v1alpha1.BackupEncryptionSpec{KMSKey: r.Place.KMSKey}}
 	}

@@ -18,8 +18,8 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-// Volumes implements target.Keeper. Machines and persistent volumes belong to no
-// namespace: without the right to read them, claims and classes are all that is known.
+// LoadVolumes implements target.Maintainer. Kubernetes nodes and persistent volumes are cluster-scoped; without
+// permission to read them, only claims and storage classes are filled in.
 func (k *Cluster) Volumes(ctx context.Context, o *target.Observation) error {
 	var claims corev1.PersistentVolumeClaimList
 	err := k.client.List(ctx, &claims, client.InNamespace(k.key.Namespace), client.MatchingLabelsSelector{Selector: objects.Selector(k.key.Name)})
@@ -55,7 +55,7 @@ func (k *Cluster) Volumes(ctx context.Context, o *target.Observation) error {
 	return nil
 }
 
-// tiedTo returns the machine that the volume cannot leave, or nil.
+// pinnedMachine returns the only machine that satisfies the volume's node affinity, or nil.
 func tiedTo(pv *corev1.PersistentVolume, machines []corev1.Node) *corev1.Node {
 	if pv.Spec.NodeAffinity == nil || pv.Spec.NodeAffinity.Required == nil {
 		return nil
@@ -67,18 +67,18 @@ func tiedTo(pv *corev1.PersistentVolume, machines []corev1.Node) *corev1.Node {
 			continue
 		}
 		if only != nil {
-			return nil // it has a choice
+			return nil // several machines match
 		}
 		only = m
 	}
 	return only
 }
 
-// fits tells whether a machine has all that the term asks for.
+// matchesTerm reports whether m satisfies all requirements of term.
 func fits(term corev1.NodeSelectorTerm, m *corev1.Node) bool {
 	meets := func(wants []corev1.NodeSelectorRequirement, has labels.Set) bool {
 		for _, w := range wants {
-			// The operators are those of labels, written in capitals there.
+			// Node selector operators are label selector operators with a different spelling.
 			r, err := labels.NewRequirement(w.Key, operators[w.Operator], w.Values)
 			if err != nil || !r.Matches(has) {
 				return false
@@ -95,15 +95,15 @@ var operators = map[corev1.NodeSelectorOperator]selection.Operator{
 	corev1.NodeSelectorOpGt: selection.GreaterThan, corev1.NodeSelectorOpLt: selection.LessThan,
 }
 
-// explainVolumes says of nodes that do not run for want of their volume which claim
-// and class that is. What cannot be read is left out: it is an explanation only.
+// explainVolumes adds the claim and storage class to the errors of nodes that cannot start because of their volume. It
+// is best effort and omits whatever it cannot read.
 func (k *Cluster) explainVolumes(ctx context.Context, o *target.Observation) {
 	if k.Volumes(ctx, o) != nil {
 		return
 	}
 	for i := range o.Nodes {
 		n := &o.Nodes[i]
-		// The scheduler's words for all troubles with volumes have this one in them.
+		// All of the scheduler's volume-related messages contain this word.
 		if n.Err == nil || n.Volume == nil || !strings.Contains(strings.ToLower(n.Err.Error()), "persistentvolume") {
 			continue
 		}

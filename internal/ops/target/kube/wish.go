@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-// AddNode implements target.Target: spec.nodes, raised by one.
+// AddNode implements target.Target by incrementing spec.nodes.
 func (k *Cluster) AddNode(ctx context.Context, n target.NewNode) error {
 	if n.Port != 0 || n.Address != "" || n.Zone != "" {
 		return fmt.Errorf("%w: Kubernetes chooses the zone and address of a pod: run addnode with only the name %s", target.ErrRefused, n.Name)
@@ -27,7 +27,7 @@ func (k *Cluster) AddNode(ctx context.Context, n target.NewNode) error {
 	})
 }
 
-// RemoveNode implements target.Target: spec.nodes, lowered by one.
+// RemoveNode implements target.Target by decrementing spec.nodes.
 func (k *Cluster) RemoveNode(ctx context.Context, name string) error {
 	return k.change(ctx, func(kvc *v1alpha1.KVCluster) error {
 		last := objects.PodName(k.key.Name, int(kvc.Spec.Nodes)-1)
@@ -50,16 +50,15 @@ func (k *Cluster) SetReplicationFactor(ctx context.Context, n int) error {
 	})
 }
 
-// Rebalance implements target.Target. The operator looks by itself, every second
-// and when anything changes: there is nothing to ask for.
+// Rebalance implements target.Target. It only checks that the cluster exists, because the operator already reconciles
+// every second and on every change.
 func (k *Cluster) Rebalance(ctx context.Context) error {
 	_, err := k.get(ctx)
 	return err
 }
 
-// change edits the spec, and does so again if somebody else was faster: two wishes
-// at once are both granted, or the second is refused for what the first has made of
-// the spec.
+// updateSpec applies edit to the spec and retries on conflict. Of two concurrent updates, either both succeed or the
+// second is rejected based on the result of the first.
 func (k *Cluster) change(ctx context.Context, edit func(*v1alpha1.KVCluster) error) error {
 	err := retry.RetryOnConflict(retry.DefaultRetry, func() error {
 		kvc, err := k.get(ctx)

@@ -7,17 +7,17 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Backups are a cluster's, kept nowhere. Whoever looks after something was begun finds it done.
+// Backups is an in-memory cluster.BackupAdmin whose operations complete immediately.
 type Backups struct {
 	Status cluster.BackupsStatus
-	Err    error // of every request but that for the status
-	// Damage is what is found when a backup is read back.
+	Err    error // returned by StartBackup, VerifyBackup and DeleteBackup
+	// Damage is the result that verification records.
 	Damage string
 }
 
 var _ cluster.BackupAdmin = (*Backups)(nil)
 
-// NewBackups returns those of a cluster that was last backed up and verified before At.
+// NewBackups returns Backups with a history of backups and verifications before At.
 func NewBackups() *Backups {
 	at := cluster.MillisOf(At)
 	const minute, day = 60_000, 24 * 60 * 60_000

@@ -10,19 +10,19 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-// Keeper is a Target in Kubernetes, whose operator does at once what is wished.
+// Maintainer is a fake Kubernetes target that applies every request immediately.
 type Keeper struct {
 	Target
-	// Others are the KVClusters besides this one.
+	// Others lists the other KVClusters.
 	Others []target.Keeper
 
-	answers map[string]*cluster.NodeStatus // of nodes that are up
+	answers map[string]*cluster.NodeStatus // each node's status when it is up
 }
 
 var _ target.Keeper = (*Keeper)(nil)
 
-// NewKeeper gives every node of the observation a pod, and a volume, on the machines m1,
-// m2 and so on in turn. Only tied volumes cannot leave their machine.
+// NewMaintainer gives every node in o a pod and a volume, assigned round-robin to machines m1, m2 and so on. If
+// localVolumes is true, the volumes cannot leave their machines.
 func NewKeeper(o *target.Observation, machines int, tied bool) *Keeper {
 	o.Namespace, o.Object = "shop", "kvcluster/demo"
 	k := &Keeper{Target: Target{Seen: o}, answers: map[string]*cluster.NodeStatus{}}
@@ -38,7 +38,7 @@ func NewKeeper(o *target.Observation, machines int, tied bool) *Keeper {
 	return k
 }
 
-// move gives the node another pod, on a machine that is still open.
+// reschedule gives n a new pod on a machine that is not cordoned.
 func (k *Keeper) move(n *target.Node) {
 	n.Life += "1"
 	for _, other := range k.Seen.Nodes {
@@ -49,7 +49,7 @@ func (k *Keeper) move(n *target.Node) {
 	}
 }
 
-// ReplaceVolume implements target.Keeper.
+// ReplaceVolume implements target.Maintainer.
 func (k *Keeper) ReplaceVolume(_ context.Context, node string) error {
 	if err := k.wish("replace %s", node); err != nil {
 		return err
@@ -59,12 +59,12 @@ func (k *Keeper) ReplaceVolume(_ context.Context, node string) error {
 	if n.Volume.Machine != "" {
 		n.Volume.Machine, n.Volume.Closed = n.Machine, false
 	}
-	n.Status, n.Err = k.answers[node], nil // also if it was down
+	n.Status, n.Err = k.answers[node], nil // the node comes up even if it was down
 	rename(k.Seen, k.Seen.IDOf(node), cluster.NodeID(strings.Repeat(fmt.Sprintf("%02x", 0xa0+len(k.Wishes)), 20)))
 	return nil
 }
 
-// rename gives a node another identity, as if it had been filled under that one.
+// replaceNodeID changes a node's ID throughout o, as if the node had been rebuilt under the new ID.
 func rename(o *target.Observation, was, is cluster.NodeID) {
 	for i := range o.Record.Map.Members {
 		if m := &o.Record.Map.Members[i]; m.ID == was {
@@ -91,7 +91,7 @@ func rename(o *target.Observation, was, is cluster.NodeID) {
 	}
 }
 
-// SetStopped implements target.Keeper.
+// SetStopped implements target.Maintainer.
 func (k *Keeper) SetStopped(_ context.Context, stopped bool) error {
 	if err := k.wish("stopped %t", stopped); err != nil {
 		return err
@@ -107,10 +107,10 @@ func (k *Keeper) SetStopped(_ context.Context, stopped bool) error {
 	return nil
 }
 
-// Volumes implements target.Keeper: the observation has them.
+// LoadVolumes implements target.Maintainer. The observation already has the volumes.
 func (k *Keeper) Volumes(context.Context, *target.Observation) error { return nil }
 
-// CloseMachine implements target.Keeper.
+// Cordon implements target.Maintainer.
 func (k *Keeper) CloseMachine(_ context.Context, machine string) error {
 	if err := k.wish("close %s", machine); err != nil {
 		return err
@@ -123,7 +123,7 @@ func (k *Keeper) CloseMachine(_ context.Context, machine string) error {
 	return nil
 }
 
-// Evict implements target.Keeper.
+// Evict implements target.Maintainer.
 func (k *Keeper) Evict(_ context.Context, node string) error {
 	if err := k.wish("evict %s", node); err != nil {
 		return err
@@ -132,7 +132,7 @@ func (k *Keeper) Evict(_ context.Context, node string) error {
 	return nil
 }
 
-// Everywhere implements target.Keeper.
+// AllClusters implements target.Maintainer.
 func (k *Keeper) Everywhere(context.Context) ([]target.Keeper, error) {
 	return append([]target.Keeper{k}, k.Others...), nil
 }

@@ -1,4 +1,4 @@
-// Package targettest makes observations of clusters that are not there, for tests.
+// Package targettest provides fake targets and observations for tests.
 package targettest
 
 import (
@@ -15,19 +15,19 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// At is the moment of all observations.
+// At is the time of all observations.
 var At = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 
-// keysPerPartition is odd, so that sums that count something twice are noticed.
+// keysPerPartition is odd so that double counting is noticed.
 const keysPerPartition, bytesPerKey = 101, 64
 
-// NodeID is the ID of node i (0, 1, ...) of an observation.
+// NodeID returns the ID of the node with index i in an observation.
 func NodeID(i int) cluster.NodeID {
 	return cluster.NodeID(strings.Repeat(fmt.Sprintf("%02x", i+1), 20))
 }
 
-// Observe returns a cluster with nodes n1, n2, ... in which all is well: placed by
-// the ring, led evenly, with 101 keys of 64 bytes in each partition.
+// Observe returns a healthy cluster with nodes n1, n2 and so on. Replicas and leaders are placed by the ring, and each
+// partition has 101 keys of 64 bytes.
 func Observe(nodes, partitions, copies int) *target.Observation {
 	o := &target.Observation{
 		Name: "the test cluster", At: At, Available: true, Settled: true,
@@ -71,7 +71,7 @@ func Observe(nodes, partitions, copies int) *target.Observation {
 	return o
 }
 
-// replica is one copy in order; the first of a partition leads.
+// replica returns the status of a healthy replica. Replica 1 is the leader.
 func replica(p uint32, id uint64, voters []cluster.Replica) cluster.ReplicaStatus {
 	s := cluster.ReplicaStatus{
 		Partition: p, ID: id, State: cluster.ReplicaRunning, Role: cluster.RoleFollower, Term: 2, Leader: 1,
@@ -88,14 +88,13 @@ func replica(p uint32, id uint64, voters []cluster.Replica) cluster.ReplicaStatu
 	return s
 }
 
-// Down makes a node not answer. What it led has then no proven leader.
+// SetDown makes a node unresponsive, leaving the partitions it led without a leader.
 func Down(o *target.Observation, name string) {
 	n := o.Node(name)
 	n.Status, n.Err = nil, fmt.Errorf("dial tcp %s: connect: connection refused", n.Addresses[target.Peer])
 }
 
-// Lead makes another copy of each partition without a leader lead it, as an
-// election does.
+// ElectLeaders promotes a replica of each leaderless partition, as an election would.
 func Lead(o *target.Observation) {
 	for _, p := range o.Partitions() {
 		if p.Leader != nil {
@@ -114,7 +113,7 @@ func Lead(o *target.Observation) {
 	}
 }
 
-// Up tells whether the node with that ID answers.
+// IsUp reports whether the node with the given ID responds.
 func Up(o *target.Observation, id cluster.NodeID) bool {
 	for i := range o.Nodes {
 		if s := o.Nodes[i].Status; s != nil && s.Node == id {
@@ -124,7 +123,7 @@ func Up(o *target.Observation, id cluster.NodeID) bool {
 	return false
 }
 
-// Replica returns a node's copy of a partition, or nil.
+// Replica returns a node's replica of partition p, or nil.
 func Replica(o *target.Observation, node string, p uint32) *cluster.ReplicaStatus {
 	n := o.Node(node)
 	if n == nil || n.Status == nil {
@@ -138,13 +137,13 @@ func Replica(o *target.Observation, node string, p uint32) *cluster.ReplicaStatu
 	return nil
 }
 
-// Target is a cluster that stays as it was observed, and notes wishes.
+// Target is a fake target that returns a fixed observation and records change requests.
 type Target struct {
 	Seen   *target.Observation
 	Wishes []string
-	Err    error // of every wish
+	Err    error // returned by every change request
 	Own    respclient.Login
-	Kept   cluster.BackupAdmin // what Backups returns
+	Kept   cluster.BackupAdmin // returned by Backups
 }
 
 var _ target.Target = (*Target)(nil)
@@ -197,7 +196,7 @@ func (t *Target) LastToGo(o *target.Observation) string { return target.NewLocal
 // Close implements target.Target.
 func (t *Target) Close() error { return nil }
 
-// Split gives half of a partition's slots and keys to a new one on the same nodes.
+// Split moves half of a partition's slots and keys to a new partition on the same nodes.
 func Split(o *target.Observation, parent uint32) {
 	m := o.Record.Map
 	m.Splits = append(m.Splits, ring.Split{Parent: parent, Done: true})
